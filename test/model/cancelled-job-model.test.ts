@@ -47,7 +47,7 @@ class Run {
   constructor(seed: number) {
     this.#dice = new Dice(seed, 1);
     this.#driver.checksRows = false;
-    this.#driver.configure('q');
+    this.#driver.configure('q', { dedupWindowSeconds: 86_400 });
     setMode(this.#driver, { group: 'pop' });
     for (const group of GROUPS) this.pop(group);
   }

@@ -1,4 +1,5 @@
-// The jobs of one partition and group against a naive model, which predicts every delivery, state, attempt, key and result.
+// The jobs of one partition and group against a naive model, which predicts every delivery, state, attempt, key and result,
+// and which records a removal must and must not take.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed } from '@queen-ts/engine';
@@ -13,7 +14,7 @@ import {
   setMode,
   settle,
 } from '@queen-ts/engine/testing';
-import { nextStep } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, nextStep } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
 import { testSeed } from '../support/seeds.ts';
@@ -22,6 +23,19 @@ const AT = { queue: 'q', group: 'g' };
 
 /** How long a result is awaited: after a bare ack, after its announcement, and during a lease. */
 const WAIT_US = { bare: 2e6, announced: 60e6, lease: 100e6 };
+
+/** Short, in the log, and beyond the limit of cluster version 6. */
+const RESULTS = ['1', '1', `"${'x'.repeat(100)}"`, Buffer.from(`"${'x'.repeat(60_000)}"`)];
+
+/** A caller that may submit only to one partition. */
+function confinedTo(partition: string) {
+  const grant = { name: 'q', partition, key: '*' };
+  const layer = [
+    { ...grant, kind: 'queue', ops: ['produce'] },
+    { ...grant, kind: 'timers', ops: ['write'] },
+  ];
+  return { tenant: DEFAULT_TENANT, grants: ['q'], narrowing: { id: partition, layers: [layer] } };
+}
 
 class Run {
   readonly #dice: Dice;
@@ -32,12 +46,18 @@ class Run {
   #held = [];
   readonly #delivered = [];
   #isPushPaused = false;
+  readonly #keptMax: number;
 
   constructor(seed: number) {
     this.#dice = new Dice(seed, 1);
     this.#driver = new EngineDriver({ stepRowsMax: this.#dice.pick([1, 1000]) });
     this.#driver.checksRows = false;
-    this.#driver.configure('q', { retryLimit: 1000, leaseTime: 100 });
+    this.#keptMax = this.#dice.pick([0, 0, 3]);
+    this.#driver.configure('q', {
+      retryLimit: 1000,
+      leaseTime: 100,
+      keepFinishedJobs: this.#keptMax,
+    });
     this.#isPopMode = this.#dice.chance(0.5);
     if (this.#isPopMode) setMode(this.#driver, { options: { backoffMs: [0], maxDeliveries: 0 } });
   }
@@ -59,34 +79,122 @@ class Run {
           crash: 1,
           remove: 1,
           rewind: 0.5,
+          removeRecords: 1,
+          submitElsewhere: 0.5,
         }),
       );
-      if (!this.#isPushPaused || !['submit', 'replay'].includes(step)) this[step]();
+      if (!this.#isPushPaused || !['submit', 'submitElsewhere', 'replay'].includes(step))
+        this[step]();
       else if (this.#dice.chance(0.3)) this.maintain();
       this.#catchUp();
-      const { jobs } = completed(readJobPage(replica.view(0), { limit: 1000, before: 2 ** 53 }));
+      const jobs = this.#listed();
+      if (this.#keptMax > 0) this.#judgeLimit(jobs);
       const shown = jobs.map(({ job, waitingFor, resultLost }) =>
         textOf({ ...job, resultLost, resultDueUs: waitingFor === 'result' }),
       );
-      expect(shown.toReversed(), `step ${i}: ${step}`).toEqual(
-        [...this.#jobs.values()].map(textOf),
-      );
+      expect(shown.toReversed(), `step ${i}: ${step}`).toEqual(this.#recorded().map(textOf));
+      for (const { job } of jobs) this.#jobs.get(job.id).finishedUs = job.finishedUs;
     }
     expect(dump(restoredFrom(this.#driver))).toEqual(dump(replica));
   }
 
   submit(): void {
     const id = `j${this.#jobs.size}`;
-    const needs = [...this.#jobs.values()].slice(-4).filter(() => this.#dice.chance(0.15));
+    const needs = this.#recorded()
+      .slice(-4)
+      .filter((it) => !it.isElsewhere && this.#dice.chance(0.15));
     const key = this.#dice.chance(0.3) ? 'k' : undefined;
-    this.#plan(
-      jobsCommand(
-        [{ ...AT, id, key, payload: id, dependsOn: needs.map((it) => it.id) }],
-        this.#driver.mintId(),
-      ),
-    );
+    const item = { ...AT, id, key, payload: id, dependsOn: needs.map((it) => it.id) };
+    // The callers of one partition share their keys.
+    const access = this.#dice.chance(0.3) ? confinedTo('Default') : undefined;
+    this.#plan({ ...jobsCommand([item], this.#driver.mintId()), access });
     if (!this.#isTaken(key))
-      this.#jobs.set(id, { id, key, state: 'waiting', attempts: 0, needs, isHeld: true });
+      this.#jobs.set(id, {
+        id,
+        key,
+        state: 'waiting',
+        attempts: 0,
+        needs,
+        dependsOn: needs,
+        isHeld: true,
+      });
+  }
+
+  /** A caller of another partition has a key of its own. Its job never becomes due. */
+  submitElsewhere(): void {
+    const id = `j${this.#jobs.size}`;
+    const item = { ...AT, id, key: 'k', partition: 'bob', delayMs: 1e9 };
+    this.#plan({ ...jobsCommand([item], this.#driver.mintId()), access: confinedTo('bob') });
+    if (this.#where((it) => it.isElsewhere && isOpenState(it.state)).length === 0)
+      this.#jobs.set(id, {
+        id,
+        key: 'k',
+        state: 'waiting',
+        attempts: 0,
+        needs: [],
+        dependsOn: [],
+        isHeld: true,
+        isElsewhere: true,
+      });
+  }
+
+  removeRecords(): void {
+    const state = this.#dice.pick(['', '', 'completed', 'failed', 'cancelled']) || undefined;
+    const olderThanUs = this.#dice.pick([0, 0, 2e6]);
+    const beforeUs = this.#driver.nowUs - olderThanUs;
+    this.#plan({ kind: 'removeJobs', queue: 'q', state, olderThanUs });
+    const matches = (it, lagUs = 0) =>
+      (state ?? it.state) === it.state && it.finishedUs <= beforeUs + lagUs;
+    for (const job of this.#takeMissing(this.#listed()))
+      expect(matches(job, this.#driver.nowUs - olderThanUs - beforeUs), job.id).toBe(true);
+    expect(this.#recorded().filter((it) => matches(it) && this.#isFree(it))).toEqual([]);
+  }
+
+  /** Only the oldest records go, and only beyond the limit. */
+  #judgeLimit(listed): void {
+    const ends = listed.flatMap(({ job, waitingFor }) =>
+      isOpenState(job.state) || waitingFor === 'result' ? [] : job.finishedUs,
+    );
+    // A record that was needed goes later, whatever is left by then.
+    for (const { id, finishedUs = 0 } of this.#takeMissing(listed).filter((it) => this.#isFree(it)))
+      expect(ends.filter((it) => it >= finishedUs).length, id).toBeGreaterThanOrEqual(
+        this.#keptMax,
+      );
+    const old = listed.filter(
+      ({ job }) =>
+        this.#isFree(this.#jobs.get(job.id)) && job.finishedUs + 2e6 < this.#driver.nowUs,
+    );
+    expect(old.length).toBeLessThanOrEqual(this.#keptMax);
+  }
+
+  /** Notes and returns the jobs whose records have just gone. None of them may be needed. */
+  #takeMissing(listed) {
+    const missing = this.#recorded().filter(({ id }) => !listed.some(({ job }) => job.id === id));
+    for (const job of missing) {
+      const readers = this.#where((it) => it.dependsOn.includes(job) && isOpenState(it.state));
+      expect([isOpenState(job.state), Boolean(job.resultDueUs), readers], job.id).toEqual([
+        false,
+        false,
+        [],
+      ]);
+      job.isRemoved = true;
+    }
+    return missing;
+  }
+
+  /** Whether a record is finished, and certainly not needed. */
+  #isFree(job): boolean {
+    const hasDependents = this.#where((it) => it.dependsOn.includes(job)).length > 0;
+    return !isOpenState(job.state) && !job.resultDueUs && !job.isEarly && !hasDependents;
+  }
+
+  #listed() {
+    return completed(readJobPage(this.#driver.replica.view(0), { limit: 1000, before: 2 ** 53 }))
+      .jobs;
+  }
+
+  #recorded() {
+    return this.#where((it) => !it.isRemoved);
   }
 
   pop(): void {
@@ -130,7 +238,7 @@ class Run {
     const earlier = this.#held.splice(0, this.#dice.between(1, 2));
     const message = earlier.pop();
     const report = this.#dice.pick([
-      { result: '1' },
+      { result: this.#dice.pick(RESULTS) },
       { resultFollows: true },
       { resultFollows: false },
     ]);
@@ -157,18 +265,25 @@ class Run {
     const job = this.#jobs.get(message?.data);
     // A pop-mode delivery outlasts its lease until the next claim, which this model does not follow.
     if (job === undefined || job.isAutoAcked || this.#isPopMode) return;
+    const result = this.#dice.pick(RESULTS);
     this.#driver.plan({
       kind: 'changeJob',
       id: job.id,
       action: 'complete',
       leaseId: message.lease,
-      result: '1',
+      result,
     });
     if (
       ['running', 'completed'].includes(job.state) &&
       [job.acked, ...this.#held].includes(message)
     )
-      Object.assign(job, { state: 'completed', result: '1', resultDueUs: 0, resultLost: false });
+      Object.assign(job, {
+        state: 'completed',
+        result: job.result ?? result,
+        isEarly: job.isEarly || this.#held.includes(message),
+        resultDueUs: 0,
+        resultLost: false,
+      });
   }
 
   /** Ends the waits for the results of acks that had none. */
@@ -185,12 +300,17 @@ class Run {
     const open = this.#where((it) => isOpenState(it.state));
     if (open.length === 0) return;
     const job = this.#dice.pick(open);
-    this.#plan({ kind: 'changeJob', id: job.id, action: 'cancel' });
+    const force = this.#dice.chance(0.5);
+    this.#plan({ kind: 'changeJob', id: job.id, action: 'cancel', force });
     Object.assign(job, { state: 'cancelled', resultDueUs: 0 });
+    const position = this.#held.findIndex(({ data }) => data === job.id);
+    if (!force || position < 0) return;
+    const freed = this.#isPopMode ? this.#held.splice(position, 1) : this.#held.splice(0);
+    for (const message of freed) this.#settled(message, 'retry');
   }
 
   replay(): void {
-    const [job] = this.#where((it) => it.state === 'failed' && !it.isHeld);
+    const [job] = this.#where((it) => it.state === 'failed' && !it.isHeld && !it.isRemoved);
     if (job === undefined) return;
     const id = completed(readJob(this.#driver.engine.view(0), job.id)).deadLetter;
     const isRetry = this.#dice.chance(0.5);
@@ -251,7 +371,7 @@ class Run {
         resultDueUs: 0,
         resultLost: job.state === 'running',
       });
-    for (const job of this.#where((it) => it.isHeld && it.state === 'waiting')) {
+    for (const job of this.#where((it) => it.isHeld && it.state === 'waiting' && !it.isElsewhere)) {
       if (job.needs.some(({ state }) => !isOpenState(state) && state !== 'completed'))
         job.state = 'failed';
       job.needs = job.needs.filter((it) => it.state !== 'completed' || it.resultDueUs);
@@ -272,7 +392,8 @@ class Run {
 
   #isTaken(key: string | undefined): boolean {
     return (
-      key !== undefined && this.#where((it) => it.key === key && isOpenState(it.state)).length > 0
+      key !== undefined &&
+      this.#where((it) => it.key === key && isOpenState(it.state) && !it.isElsewhere).length > 0
     );
   }
 
@@ -290,7 +411,12 @@ function isUnacked({ state, acked }): boolean {
 }
 
 function textOf({ id, state, attempts, key, result, resultDueUs, resultLost }): string {
-  const marks = [key, result && 'result', resultDueUs && 'due', resultLost && 'lost'];
+  const marks = [
+    key,
+    result && `result of ${result.length}`,
+    resultDueUs && 'due',
+    resultLost && 'lost',
+  ];
   return [id, state, attempts, ...marks.filter(Boolean)].join(' ');
 }
 

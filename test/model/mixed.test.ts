@@ -8,6 +8,13 @@ import { MixedRun } from './run-mixed.ts';
 
 const CYCLES = 300;
 
+it.each([[20_651, "a tenant's deletion freed the name of a new queue's filtered group"]])(
+  'seed %d, in which %s',
+  (seed) => {
+    expect(() => new MixedRun(seed).run(CYCLES)).not.toThrow();
+  },
+);
+
 it('mixed features violate nothing, and each has an effect', { timeout: 3_600_000 }, () => {
   const events = new Set<string>();
   for (let i = 0; i < (isLongSuite() ? caseCount(1000) : 10); i += 1) {

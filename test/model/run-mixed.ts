@@ -51,6 +51,8 @@ export class MixedRun implements Host {
     const small: Partial<EngineLimits> = {
       stepRowsMax: 1,
       commandBytesMax: 8000,
+      // A command must have room for its dead letters, each of which costs at least 4,096 of these.
+      deadLetterBytesMax: 8 * 4096,
       scanBytesMax: 16,
       stretchShare: 1 / 16_384,
     };

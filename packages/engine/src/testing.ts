@@ -17,6 +17,7 @@ export { FEATURES } from './features.ts';
 export { Copies } from './messaging/routing/copies.ts';
 export { ErasureMarks } from './state/erasure-marks.ts';
 export { History } from './state/routing/history.ts';
+export { Submitter } from './features/jobs/submit/names.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/records/keys.ts';
 export { decodeChange } from './features/jobs/records/delta.ts';

@@ -40,3 +40,35 @@ it('gives every job one message and its own result across a leader kill', async 
   const place = await queen.admin.explain('q', 'g', 'Default');
   expect(place).toMatchObject({ tail: CALLERS * JOBS_EACH, pending: 0 });
 }, 300_000);
+
+it('marks jobs between cancelled ones on every member with worker threads, and takes or refuses long results', async () => {
+  const environment = { QUEEN_HTTP_WORKERS: '1', QUEEN_MAX_BODY_BYTES: String(2 ** 21) };
+  const cluster = await MemberCluster.found({ size: 3, environment });
+  onTestFinished(() => cluster.dispose());
+  const logger = { info() {}, warn() {}, error() {} };
+  for (const [i, url] of [...cluster.urls, ...cluster.urls].entries()) {
+    const queen = new Queen({ url, handleSignals: false, logger, retryAttempts: 20 });
+    onTestFinished(() => queen.close({ timeoutMillis: 0 }).catch(() => {}));
+    const queue = () => queen.queue<[number, string]>(`q${i}`).group('g');
+    await queue().create();
+    if (i >= 3) await queue().setMode('pop');
+    // Small, medium and large blocks are read in different ways.
+    const filling = 'x'.repeat([0, 100, 2000][i % 3]!);
+    const jobs = await Promise.all(
+      Array.from({ length: 200 }, (_, n) => queue().submit([n, filling])),
+    );
+    await Promise.all(jobs.map(async (job, n) => n % 2 === 1 && job.cancel()));
+    const open = jobs.filter((_, n) => n % 2 === 0);
+    const messages = await queue().batch(98).pop();
+    expect(messages.map(({ jobId, data }) => [jobId, data])).toEqual(
+      open.slice(0, 98).map(({ id }, n) => [id, [2 * n, filling]]),
+    );
+    await queen.ack(messages);
+    void queue()
+      .each()
+      .consume(({ data: [n] }) => 'x'.repeat(n === 196 ? 30e6 : 1e6));
+    await expect(open[98]!.result()).rejects.toThrow('result is too large');
+    expect(await open[99]!.result()).toHaveLength(1e6);
+    expect(await open[98]!.status()).toMatchObject({ attempts: 1 });
+  }
+}, 120_000);

@@ -103,6 +103,21 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
   });
 });
 
+test('after a gap, the failure of a job that was cancelled since does not bring the later ones back', async () => {
+  const node = await start();
+  await halfCancelled(node, 6);
+  const messages = await node.pop();
+  await node.post('/jobs/j2/cancel');
+  const acknowledgments = messages.map((it, i) =>
+    ackOf(it, { status: i === 1 ? 'failed' : 'completed', consumerGroup: undefined }),
+  );
+  await node.post('/ack/batch', { consumerGroup: 'g', acknowledgments });
+  expect([await node.states('j0 j2 j4'), await node.pop()]).toEqual([
+    'completed cancelled completed',
+    [],
+  ]);
+});
+
 test('an ack by lease settles a batch with gaps, and its next pop is marked', async () => {
   const node = await start();
   await halfCancelled(node, 10);

@@ -81,3 +81,16 @@ test('an erasure takes the data of ended and of held jobs, also without their qu
   expect((await get('/jobs')).text).not.toContain('secret');
   expect((await get('/find/entity?name=Default')).queues).toEqual([]);
 });
+
+test('erasing a copy takes the result of its job, also if it ran after the route was removed', async () => {
+  const { submit, post, pop, ack, send, clock, states } = await start();
+  await post('/configure', { queue: 'r', options: { from: 'q' } });
+  await submit('a');
+  await clock.advance(1000);
+  expect(await post('/configure', { queue: 'r', options: { from: null } })).toMatchObject({
+    status: 200,
+  });
+  await ack((await pop('batch=1', 'r'))[0], { result: 'secret' });
+  await send('DELETE', '/resources/queues/r/partitions/Default');
+  expect(await states('a')).toBe('erased');
+});

@@ -10,7 +10,7 @@ import type { Access, Outcome, PopOutcome } from '@queen-ts/protocol';
 import { renderEvents } from '@queen-ts/protocol/internal';
 import { leaseText } from '../facts/ledger.ts';
 import { Watches } from '../invariants/entities.ts';
-import { GROUP, read, REJECTED, submit } from './scene.ts';
+import { GROUP, read, REJECTED, resultOf, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
 /** The filters of routes, as the edge stores them. */
@@ -128,7 +128,7 @@ function* settle(
     ),
   );
   const reports = items.map(({ id, value }) =>
-    /^(queen-job|dlq):/.test(id) ? { result: String(value) } : null,
+    /^(queen-job|dlq):/.test(id) ? { result: resultOf(value) } : null,
   );
   const ack = {
     ...ackCommand(items, { group, hashKey: host.hashKey() }),

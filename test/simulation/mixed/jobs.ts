@@ -1,5 +1,6 @@
 // Scripts that submit and change jobs, and the properties of their records. The ordinary workers run them.
 
+import { readJobsById } from '@queen-ts/engine/internal';
 import {
   decodeJob,
   decodeChange,
@@ -13,15 +14,24 @@ import {
 import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
-import { jobIdIn } from '@queen-ts/protocol/internal';
-import { GROUP, submit, TENANT } from './scene.ts';
+import { jobIdIn, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { GROUP, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
+import { accessOf } from './subjects.ts';
+
+/** `subject` is undefined for a submitter without limits. */
+interface Asked {
+  readonly dependsOn: string[];
+  readonly delayMs: number;
+  readonly partition: string;
+  readonly subject: string | undefined;
+}
 
 /** The jobs of one run. */
 export class MixedJobs {
   readonly #scene: Scene;
   /** By id, what was asked for. */
-  readonly #sent = new Map<string, { readonly dependsOn: string[]; readonly delayMs: number }>();
+  readonly #sent = new Map<string, Asked>();
   /** The committed records by serial, and the ids of those that were ever completed. */
   readonly #records = new Map<number, Job>();
   readonly #completed = new Set<string>();
@@ -47,20 +57,84 @@ export class MixedJobs {
   }
 
   *act(): Script {
+    const { dice } = this.#scene;
+    const recent = [...this.#records.values()].slice(-6);
+    if (recent.length === 0) return yield* this.#submit([]);
+    yield* dice.weighted<() => Script>([
+      [() => this.#submit(recent.map(({ id }) => id)), 7],
+      [() => this.#cancel(dice.pick(recent)), 3],
+      [() => this.#readResults(), 1],
+      [() => this.#removeRecords(), this.#isCompact ? 0.5 : 0],
+    ])();
+  }
+
+  get #isCompact(): boolean {
+    return this.#scene.host.clusterVersion() >= SINCE_VERSION.compactJobs;
+  }
+
+  /** A forced cancellation ends the leases that held the job before it was sent. */
+  *#cancel({ id, group, places, state }: Job): Script {
+    const { host, dice } = this.#scene;
+    const force = this.#isCompact && dice.chance(0.5);
+    const leases = (): string[] =>
+      places.flatMap(({ partition, offset }) => {
+        const facts = host.ledger.partition(partition);
+        const lease = facts?.cursors.get(group ?? '')?.latest;
+        if (!lease || facts!.isRemoved || facts!.isDeleted || offset < facts!.logStart) return [];
+        const isHeld =
+          offset >= Math.max(lease.next, lease.leaseFrom) && offset < lease.leaseToExclusive;
+        return isHeld ? `${lease.leaseId.join()} ${partition}` : [];
+      });
+    const before = state === 'running' ? leases() : [];
+    const outcome = yield* submit({ kind: 'changeJob', id, action: 'cancel', force });
+    if (!force || outcome?.kind !== 'changeJob' || outcome.state !== 'cancelled') return;
+    host.count('jobForced');
+    if (leases().some((it) => before.includes(it)))
+      host.violate('a forced cancellation ends its lease', `job ${id} is still held`);
+  }
+
+  *#removeRecords(): Script {
+    const scene = this.#scene;
+    const state = scene.dice.pick(['', 'completed', 'cancelled', 'failed'] as const) || undefined;
+    const olderThanUs = scene.dice.pick([0, 500_000]);
+    const outcome = yield* submit({
+      kind: 'removeJobs',
+      queue: scene.source(),
+      state,
+      olderThanUs,
+    });
+    if (outcome?.kind === 'removeJobs' && outcome.removed > 0) scene.host.count('jobsRemoved');
+  }
+
+  /** A long result is read from the log of any member. */
+  *#readResults(): Script {
+    const ids = [...this.#records.values()].filter((it) => it.result).map(({ id }) => id);
+    if (ids.length === 0) return;
+    const found = yield* read((view) => readJobsById(view, ids.slice(-20), false), {
+      from: 'node',
+    });
+    for (const { job } of found?.result?.jobs ?? []) {
+      if (job.result === undefined) continue;
+      if (!hasOwnResult(job)) this.#violate(job, 'is read with another result');
+      if (job.result.length > 64) this.#scene.host.count('jobLongResultRead');
+    }
+  }
+
+  *#submit(recent: readonly string[]): Script {
     const scene = this.#scene;
     const { dice } = scene;
-    const recent = [...this.#records.values()].slice(-6).map(({ id }) => id);
-    if (recent.length > 0 && dice.chance(0.3))
-      return void (yield* submit({ kind: 'changeJob', id: dice.pick(recent), action: 'cancel' }));
+    const subject = this.#isCompact && dice.chance(0.3) ? dice.pick(SUBJECTS) : undefined;
     const items = Array.from({ length: dice.between(1, 3) }, () => {
-      const { data: payload, ...item } = scene.item(scene.source(), scene.entity());
+      const { data: payload, ...item } = scene.item(scene.source(), subject ?? scene.entity());
       const asked = {
-        dependsOn: recent.filter(() => dice.chance(0.1)),
+        dependsOn: recent.filter(() => dice.chance(subject ? 0.03 : 0.1)),
         delayMs: dice.pick([0, 0, 0, 300]),
       };
-      this.#sent.set(item.id, asked);
+      this.#sent.set(item.id, { ...asked, partition: item.partition!, subject });
       const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, '']);
-      const [key, transactionId] = ['k', 't'].map((it) => (dice.chance(0.15) ? it : undefined));
+      const [key, transactionId] = ['k', 't'].map((it) =>
+        dice.chance(subject ? 0.4 : 0.15) ? it : undefined,
+      );
       return {
         ...item,
         ...asked,
@@ -73,7 +147,7 @@ export class MixedJobs {
       };
     });
     const command = jobsCommand(items, scene.mint(items.length));
-    yield* submit(
+    const outcome = yield* submit(
       dice.chance(0.7)
         ? command
         : {
@@ -83,7 +157,19 @@ export class MixedJobs {
             push: undefined,
             riders: [command],
           },
+      subject === undefined ? undefined : accessOf(subject),
     );
+    for (const { position, id } of outcome?.kind === 'jobs' ? outcome.found : []) {
+      const [item, first] = [items[position]!, this.#sent.get(id)!];
+      // The alias of a transaction id leads to whatever job the key had named before.
+      if (item.key === undefined || item.transactionId !== undefined) continue;
+      scene.host.count('jobKeyShared');
+      if (first.partition !== item.partition && first.subject !== undefined)
+        scene.host.violate(
+          "a subject's key answers no submit to another partition",
+          `${item.id} gets ${id} of ${first.subject}`,
+        );
+    }
   }
 
   /** Whether a group must pass a message without getting it. */
@@ -145,12 +231,14 @@ export class MixedJobs {
 
   #problemOfChange(old: Job | undefined, job: Job, nowUs: number): string | undefined {
     const { host } = this.#scene;
-    const { dependsOn, delayMs } = this.#sent.get(job.id)!;
+    const { dependsOn, delayMs, subject } = this.#sent.get(job.id)!;
     const isFinal =
       old !== undefined && !['waiting', 'running', 'failed', 'removed'].includes(old.state);
     if (isFinal && job.state !== old.state && job.state !== 'erased') return `was ${old.state}`;
+    const sharesKeys = (it: Job): boolean =>
+      it.partition === job.partition || this.#sent.get(it.id)!.subject === subject;
     const hasKey = (it: Job): boolean =>
-      isOpenState(it.state) && it.queue === job.queue && it.key === job.key;
+      isOpenState(it.state) && it.queue === job.queue && it.key === job.key && sharesKeys(it);
     if (
       (old === undefined || (isOpenState(job.state) && !isOpenState(old.state))) &&
       job.key &&
@@ -170,9 +258,11 @@ export class MixedJobs {
       this.#ackedWithoutLease.has(`${it.partition} ${it.offset}`),
     );
     if (isBare && (job.group ?? job.result) === undefined) return undefined;
-    return `x${Buffer.from(job.result ?? []).toString()}` === job.id
-      ? undefined
-      : 'lacks the result of its ack';
+    // A long result is in the log, or was refused for a full quota.
+    const isLong = resultOf(Number(job.id.slice(1))).length > 64;
+    const isElsewhere =
+      isLong && (job.result === undefined ? job.error !== undefined : job.result[0] === 0);
+    return isElsewhere || hasOwnResult(job) ? undefined : 'lacks the result of its ack';
   }
 
   #leased({ partition, group, leaseId, leaseFrom, leaseToExclusive }: CursorPutEffect): void {
@@ -233,4 +323,8 @@ export class MixedJobs {
       `the ${state} job ${id} of ${group} at ${JSON.stringify(places)} ${problem}`,
     );
   }
+}
+
+function hasOwnResult({ id, result }: Job): boolean {
+  return Buffer.from(result ?? []).toString() === resultOf(Number(id.slice(1)));
 }

@@ -31,6 +31,7 @@ const VALUES = {
   windowBufferMaxSeconds: [0, 1],
   dlqRetentionSeconds: [0, 2],
   idRetentionSeconds: [0, 1, 5000],
+  keepFinishedJobs: [0, 1, 4],
   kafkaPartitions: [0, 2],
   kafkaKeys: ['partition', 'ignore'],
   deadLetterNoticeQueue: ['', ...QUEUES],

@@ -32,6 +32,11 @@ export const ENTITIES = [...SUBJECTS, 'kim'];
  */
 export const GROUP = { work: 'work', some: 'some', web: 'web', ops: 'ops' } as const;
 
+/** The result of the job with a value. Every third is too long for its record. */
+export function resultOf(value: number): string {
+  return value % 3 === 0 ? `${value}.${'0'.repeat(80)}` : String(value);
+}
+
 /** The error text of a `dlq` ack. */
 export const REJECTED = 'rejected';
 
@@ -82,6 +87,10 @@ export const MIXED_EVENTS = [
   'pausedOnFailure',
   'jobCompleted',
   'jobReleased',
+  'jobForced',
+  'jobsRemoved',
+  'jobLongResultRead',
+  'jobKeyShared',
 ] as const;
 export type MixedEvent = (typeof MIXED_EVENTS)[number];
 

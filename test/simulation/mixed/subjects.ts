@@ -12,6 +12,16 @@ import type { Scene, Script } from './scene.ts';
 
 const CONFINED = 'a narrowed caller neither sees nor changes what another gets';
 
+/** What a subject's token allows. */
+export function accessOf(name: string): Access {
+  const grant = { name: '*', partition: name, group: GROUP.web, key: '*' };
+  const layer = [
+    { ...grant, kind: 'queue', ops: ['produce', 'consume'] },
+    { ...grant, kind: 'timers', ops: ['read', 'write'] },
+  ] as const;
+  return { tenant: TENANT, grants: QUEUES, narrowing: { id: name, layers: [layer] } };
+}
+
 /** One caller. */
 export class Subject {
   readonly name: string;
@@ -23,12 +33,7 @@ export class Subject {
   constructor(scene: Scene, name: string) {
     this.name = name;
     this.#scene = scene;
-    const grant = { name: '*', partition: name, group: GROUP.web, key: '*' };
-    const layer = [
-      { ...grant, kind: 'queue', ops: ['produce', 'consume'] },
-      { ...grant, kind: 'timers', ops: ['read', 'write'] },
-    ] as const;
-    this.#access = { tenant: TENANT, grants: QUEUES, narrowing: { id: name, layers: [layer] } };
+    this.#access = accessOf(name);
   }
 
   /** Makes one request of any kind that its token opens. */

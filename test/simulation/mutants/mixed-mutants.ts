@@ -1,7 +1,14 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import { CancelledCounts, Copies, History, JobTracker, Reserve } from '@queen-ts/engine/testing';
+import {
+  CancelledCounts,
+  Copies,
+  History,
+  JobTracker,
+  Reserve,
+  Submitter,
+} from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -40,6 +47,11 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     name: 'job-result-lost',
     what: 'an ack completes its job without the result',
     install: changing((it) => (it.kind === 'ack' ? { ...it, reports: undefined } : it)),
+  },
+  {
+    name: 'job-key-unconfined',
+    what: "a subject's key answers the submits of other callers to any partition",
+    install: () => replaceMethod(Submitter.prototype, 'flagIn', () => () => 0),
   },
   {
     name: 'no-reserve',

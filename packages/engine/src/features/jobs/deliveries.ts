@@ -19,6 +19,7 @@ export function startJobs(
   autoAck: boolean,
 ): number[] {
   const { state } = context;
+  const { base } = at.group.queue;
   const marks: number[] = [];
   for (const range of rangesOf(spans)) {
     reopenFailed(context, at, ...range);
@@ -32,7 +33,8 @@ export function startJobs(
         startedUs: state.nowUs,
         error: job.state === 'removed' ? undefined : job.error,
       });
-      if (at.group.queue.base.isReader) linkToCopy(context, started, at);
+      // A queue keeps its copies when its route is removed.
+      if (base.isReader || base.name !== job.queue) linkToCopy(context, started, at);
       if (autoAck) completeJob(context, started);
       mark(marks, offset);
     });

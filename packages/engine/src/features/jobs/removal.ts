@@ -5,11 +5,12 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { adoptNext, hasUnadoptedOf } from '../../legacy/job-adoption/index.ts';
+import { removeJob } from './cancellation/tombstones.ts';
 import { copyKey } from './copies.ts';
-import { lastNumber } from './records/keys.ts';
+import { BEYOND, SIDE, lastNumber, placeIn, sideKey, splitSideKey } from './records/keys.ts';
 import { Jobs } from './records/state.ts';
 import { JOB_ENDS } from './sweep.ts';
-import { endJob, setSide, storeJob } from './records/write.ts';
+import { endJob, setSide } from './records/write.ts';
 
 /** Held jobs count as messages of their queue. */
 export const HELD_JOBS: QueueMessages = {
@@ -55,16 +56,25 @@ export function eraseJobsOfCopies(context: PlanContext, queue: string, partition
   return keys.length < limits.stepRowsMax;
 }
 
-/** See `FeatureData.removeTenant`. */
+/** See `FeatureData.removeTenant`. A queue that was created during the deletion stays, so its cancelled jobs keep their tombstones. */
 export function removeTenantJobs(context: PlanContext, tenant: string): boolean {
   const jobs = context.state.feature(Jobs);
   const { stepRowsMax } = context.limits;
   const prefix = tableKey(tenant, '');
   const ids = firstKeys(jobs.byId, prefix, stepRowsMax);
-  for (const key of ids)
-    storeJob(context, jobs.get(lastNumber(jobs.byId.get(key)!.value)), undefined);
+  for (const key of ids) removeJob(context, jobs.get(lastNumber(jobs.byId.get(key)!.value))!);
   if (ids.length === stepRowsMax) return false;
-  const keys = firstKeys(jobs.side, prefix, stepRowsMax);
-  for (const key of keys) setSide(context, key);
-  return keys.length < stepRowsMax;
+  let after: Uint8Array | undefined;
+  for (let left = stepRowsMax; left > 0;) {
+    const [row] = jobs.side.rows({ prefix, after });
+    if (row === undefined) return true;
+    const queue = splitSideKey(row.key)[1] === SIDE.TOMBSTONE ? placeIn(row.key).queue : 0;
+    if (context.state.queues.get(queue)?.isDeleted === false)
+      after = sideKey(tenant, SIDE.TOMBSTONE, queue, BEYOND);
+    else {
+      setSide(context, row.key.slice());
+      left -= 1;
+    }
+  }
+  return false;
 }

@@ -14,7 +14,7 @@ import { noteError } from '../delivery-notes/plan.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
 import { countUnstarted, refund } from '../flow-control/refund.ts';
 import { movedTo, NO_ATTEMPT, readCursor, released, withRetries } from '../groups/cursor-row.ts';
-import { countCancelled } from '../pop/job-claims.ts';
+import { isGap } from '../pop/job-claims.ts';
 import { CANCELLED, isCancelledStatus, withCancelledStatuses } from './cancelled-signals.ts';
 import { Failures, failuresAt } from './failures.ts';
 
@@ -100,7 +100,8 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
   const isRetried =
     status === ACK_STATUS.RETRY ||
     status === CANCELLED.LAST ||
-    (status === CANCELLED.RETRIED && head > Math.max(moved.next, logStart)) ||
+    (status === CANCELLED.RETRIED &&
+      !isGap(context, settling.cursorRow, Math.max(moved.next, logStart), head)) ||
     (status === ACK_STATUS.FAILED && !failures.givesUp(head));
   if (isRetried && head >= logStart) {
     redeliver(context, settling, { cursor: released(moved), offset: head, failures });
@@ -160,12 +161,7 @@ function passHead(
   let offset = at.head;
   for (const [marked, { status, item }] of strongestFrom(marks, at.head)) {
     // A message that no item names is skipped only if a later one was completed, or if it is a cancelled job.
-    if (
-      marked > offset &&
-      offset >= completedTo &&
-      countCancelled(context, settling.cursorRow, offset, marked) < marked - offset
-    )
-      break;
+    if (offset >= completedTo && !isGap(context, settling.cursorRow, offset, marked)) break;
     offset = marked;
     if (status === CANCELLED.RETRIED) completedTo = 0;
     if (offset < logStart || status === CANCELLED.RETRIED || status === CANCELLED.GIVEN_UP) {

@@ -14,6 +14,9 @@ import type { TakenSpans } from './spans.ts';
 /** A cancelled job within a claim counts as this many scans, like one that is passed before it. */
 export const SCANS_PER_CANCELLED = 8;
 
+/** Most offsets of a claim with gaps, whatever the limit of scans is. */
+const RANGE_MAX = 2 * JOB_LIMITS.perPop;
+
 /** A claim with its `jobs`, if it has any. */
 export function withMarks(claim: Claim, jobs: readonly number[] | undefined): Claim {
   return jobs === undefined || jobs.length === 0 ? claim : { ...claim, jobs };
@@ -45,8 +48,7 @@ export function uncancelledOffsets(
   { from, toExclusive, countMax }: Readonly<Record<'from' | 'toExclusive' | 'countMax', number>>,
 ): number[] {
   const offsets: number[] = [];
-  // This bounds the length of a lease, whatever the limit of scans is.
-  const end = Math.min(toExclusive, from + 2 * JOB_LIMITS.perPop);
+  const end = Math.min(toExclusive, from + RANGE_MAX);
   let offset = from;
   for (; offset < end && offsets.length < countMax; offset += 1) {
     if (!jobs.isCancelled(at, offset)) offsets.push(offset);
@@ -99,6 +101,20 @@ export function leasedOffsets(
   for (let offset = from; offset < toExclusive; offset += 1)
     if (offset === toExclusive - 1 || !jobs.isCancelled(at, offset)) offsets.push(offset);
   return offsets;
+}
+
+/** Whether a range of a cursor's lease has nothing but cancelled jobs, so that an ack need not name any of it. */
+export function isGap(
+  context: PlanContext,
+  cursorRow: number,
+  from: number,
+  toExclusive: number,
+): boolean {
+  const length = toExclusive - from;
+  return (
+    length <= 0 ||
+    (length < RANGE_MAX && countCancelled(context, cursorRow, from, toExclusive) === length)
+  );
 }
 
 /** How many messages of a range of a cursor's lease are cancelled jobs. */

@@ -96,7 +96,9 @@ export const ROUTING: EngineFeature = {
         context.state.feature(DeletedQueues).has(tenant)
       )
         context.emit({ kind: 'queueLost', tenant, name: undefined, through: 0 });
-      if (context.state.feature(DeletedFilters).byTenant.has(tenant))
+      // A queue that was created during the deletion stays, and may have lost a filtered group since.
+      const isInUse = context.state.tenants.queuesOf(tenant).size > 0;
+      if (!isInUse && context.state.feature(DeletedFilters).byTenant.has(tenant))
         context.emit({ kind: 'filterDeleted', tenant, key: undefined });
       return true;
     },

@@ -1,7 +1,10 @@
 // A cancelled job never runs, however late, and does not change which other message is delivered.
 
+import { nextStep } from '@queen-ts/protocol';
+import type { Command, Outcome } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { StateBudget } from '../../../state/state-budget.ts';
+import { popCommand } from '../../../testing/commands.ts';
 import { restoredFrom } from '../../../testing/deliveries.ts';
 import { EngineDriver } from '../../../testing/driver.ts';
 import { dump } from '../../../testing/dump.ts';
@@ -109,3 +112,27 @@ function start(limits = {}) {
   };
   return { driver, cancel, pass, pop };
 }
+
+test('a job that is cancelled while its tenant is being deleted does not run', () => {
+  const driver = new EngineDriver({ stepRowsMax: 1 });
+  const access = { tenant: 't' };
+  const submit = (...ids: string[]) =>
+    driver.plan({
+      ...jobsCommand(
+        ids.map((id) => ({ id })),
+        driver.mintId(ids.length),
+      ),
+      access,
+    });
+  submit('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h');
+  let isSubmitted = false;
+  for (let step: Command | undefined = { kind: 'deleteTenant', tenant: 't' }; step;) {
+    const outcome: Outcome = driver.plan(step);
+    step = nextStep(step, outcome);
+    if (isSubmitted || outcome.kind !== 'deleteTenant' || outcome.queuesDeleted === 0) continue;
+    isSubmitted = submit('z').kind === 'jobs';
+    driver.plan({ kind: 'changeJob', id: 'z', action: 'cancel', access });
+  }
+  const pop = popCommand({ queue: 'q', group: 'g' }, driver.mintId());
+  expect([isSubmitted, driver.plan({ ...pop, access }).messageCount]).toEqual([true, 0]);
+});
