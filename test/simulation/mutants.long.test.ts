@@ -19,7 +19,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'condition-ignored': [221, 'a conditional append is stored once'],
   'copy-misplaces-original': [221, 'as its original'],
   'history-skips-block': [221, 'copie'],
-  'narrowing-lost': [221, 'a narrowed caller'],
+  'narrowing-lost': [20270, 'a narrowed caller'],
   'confirm-fenced-commit': [149, 'a commit of the old generation'],
   'confirm-fenced-transaction': [20279, 'Kafka transactions are atomic'],
   'count-self-early': [20291, 'I1 nothing acknowledged is lost'],
