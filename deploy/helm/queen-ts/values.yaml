@@ -5,7 +5,7 @@ replicas: 3
 # Delete the claims of removed pods before you scale up again.
 autoMembership:
   enabled: false
-  # With JWT: Secret whose key `token` is an admin token, for the job that removes members.
+  # With JWT: Secret whose key `token` is an admin token, for the job that removes members. Rollbacks use it too.
   existingSecret: ''
 
 image:

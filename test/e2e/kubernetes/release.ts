@@ -90,6 +90,10 @@ export class Release {
     return () => kubectl('delete', 'pod', pod);
   }
 
+  async deleteClaims(...ordinals: number[]): Promise<void> {
+    await kubectl('delete', 'pvc', ...ordinals.map((it) => `data-${this.name}-${it}`));
+  }
+
   async loseVolume(ordinal: number): Promise<void> {
     await kubectl('delete', 'pvc', `data-${this.name}-${ordinal}`, '--wait=false');
     await kubectl('delete', 'pod', `${this.name}-${ordinal}`);

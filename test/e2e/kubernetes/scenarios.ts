@@ -8,6 +8,7 @@ import { apply, get, helm, helmWithValues, kubectl, NAMESPACE, until } from './n
 import { OUTAGES } from './outages.ts';
 import { CHART, ROOT } from './release.ts';
 import type { Release } from './release.ts';
+import { changeChartVersion, drainNode, rollBackBrokenImage, rollBackFailedGrowth, rollBackGrowth } from './revisions.ts';
 
 /** @param pushed resolves when some more messages have been acknowledged. */
 type Scenario = (release: Release, pushed: () => Promise<void>) => Promise<unknown>;
@@ -26,6 +27,11 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...OUTAGES,
   scale: scaleInOneStep,
   'self-repair': repairItself,
+  rollback: rollBackGrowth,
+  'failed-upgrade': rollBackBrokenImage,
+  'failed-growth': rollBackFailedGrowth,
+  drain: drainNode,
+  'chart-version': changeChartVersion,
   template: applyTemplate,
 };
 
@@ -100,7 +106,7 @@ async function scaleByHand(release: Release): Promise<void> {
   await release.verify();
   for (const id of ['5', '4']) await release.cli('cluster', 'remove', id, '--yes');
   await release.upgrade('replicas=3');
-  await kubectl('delete', 'pvc', `data-${release.name}-3`, `data-${release.name}-4`);
+  await release.deleteClaims(3, 4);
   assert.deepEqual(await release.podIds(), pods, 'scaling restarted a pod');
 }
 
@@ -110,6 +116,7 @@ async function scaleInOneStep(release: Release): Promise<void> {
     await release.rolledOut();
     await release.verify();
   }
+  await release.deleteClaims(3, 4);
 }
 
 /** While pod 0 is down, the cluster must not shrink to it. It then comes back without its volume. */

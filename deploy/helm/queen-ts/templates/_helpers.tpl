@@ -7,11 +7,21 @@ app.kubernetes.io/name: queen-ts
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
-{{- define "queen-ts.labels" -}}
+{{- /* A version may be long and have a `+`, which a label may not. */ -}}
+{{- define "queen-ts.labelValue" -}}
+{{- regexReplaceAll "[^A-Za-z0-9._-]" . "_" | trunc 63 | trimAll "._-" | quote -}}
+{{- end }}
+
+{{- /* Without the chart's version, so that a new one alone restarts no pod. */ -}}
+{{- define "queen-ts.podLabels" -}}
 {{ include "queen-ts.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ include "queen-ts.labelValue" (toString (.Values.image.tag | default .Chart.AppVersion)) }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
+{{- end }}
+
+{{- define "queen-ts.labels" -}}
+{{ include "queen-ts.podLabels" . }}
+helm.sh/chart: {{ include "queen-ts.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version) }}
 {{- end }}
 
 {{- define "queen-ts.secret" -}}

@@ -1,19 +1,21 @@
-{{- if and (.Values.autoMembership).enabled (not (.Values.maintenance).enabled) }}
+{{- /* The lookup is empty only without a cluster. The output of `helm template` would run the job when it is applied. */ -}}
+{{- if and (not (.Values.maintenance).enabled) (lookup "v1" "Secret" .Release.Namespace "") }}
 {{- $name := include "queen-ts.name" . }}
 {{- $peers := ((lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-peers" $name)).data).peers | default "" }}
-{{- if gt (len (splitList "," $peers)) (int .Values.replicas) }}
-{{- if and (.Values.jwt).enabled (not .Values.autoMembership.existingSecret) }}
+{{- $shrinks := and (.Values.autoMembership).enabled (gt (len (splitList "," $peers)) (int .Values.replicas)) }}
+{{- if and $shrinks (.Values.jwt).enabled (not .Values.autoMembership.existingSecret) }}
 {{- fail "with jwt.enabled, autoMembership.existingSecret must name a secret whose key `token` is an admin token" }}
 {{- end }}
 {{- $tls := (.Values.tls).existingSecret }}
-# Removes members before their pods go. If it refuses, the upgrade stops, and the job's log says why.
+# Removes members before their pods go. If it refuses, the upgrade or rollback stops, and the job's log says why.
+# A rollback runs the hooks that were stored with its target, so every revision has this one.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-shrink
   labels: {{- include "queen-ts.toolLabels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-upgrade
+    helm.sh/hook: pre-rollback{{ if $shrinks }},pre-upgrade{{ end }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
@@ -31,15 +33,20 @@ spec:
             - sh
             - -ec
             - |
+              # A rollback that removes no pod must also work while the cluster is down.
+              [ "$(echo "$PEERS" | tr , ' ' | wc -w)" -gt {{ int .Values.replicas }} ] || exit 0
               [ ! -s /etc/queen-ts/tls/ca.crt ] || export QUEEN_CA=/etc/queen-ts/tls/ca.crt
               exec queen-ts cluster shrink {{ int .Values.replicas }} --yes
           env:
+            - name: PEERS
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}-peers, key: peers, optional: true }
             - name: QUEEN_URL
               value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
-            {{- with .Values.autoMembership.existingSecret }}
+            {{- with (.Values.autoMembership).existingSecret }}
             - name: QUEEN_TOKEN
               valueFrom:
-                secretKeyRef: { name: {{ quote . }}, key: token }
+                secretKeyRef: { name: {{ quote . }}, key: token, optional: true }
             {{- end }}
           resources:
             requests: { cpu: 50m, memory: 128Mi }
@@ -54,5 +61,4 @@ spec:
             optional: true
             items: [{ key: ca.crt, path: ca.crt }]
       {{- end }}
-{{- end }}
 {{- end }}

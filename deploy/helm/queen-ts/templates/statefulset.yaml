@@ -15,7 +15,7 @@ spec:
     matchLabels: {{- include "queen-ts.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "queen-ts.labels" . | nindent 8 }}
+      labels: {{- include "queen-ts.podLabels" . | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}

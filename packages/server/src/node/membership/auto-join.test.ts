@@ -6,7 +6,7 @@ import { autoJoin } from './auto-join.ts';
 const SELF = { id: 2, raft: 'b:7400', http: 'b:6632' };
 
 /** Each view is the node's role, the index of that membership, and the commit index. Returns the changes that it asks for. */
-async function changesAfter(views, own = {}) {
+async function changesAfter(views, own = {}, others = [], peers = []) {
   const [asked, running] = [[], new AbortController()];
   let index = 0;
   const admin = {
@@ -16,7 +16,7 @@ async function changesAfter(views, own = {}) {
       if (views.length === 0) running.abort();
       index = membershipIndex + 1;
       const members =
-        role === 'none' ? [] : [{ nodeId: 2, role, isIdentityRefused: role === 'refused' }];
+        role === 'none' ? [] : [{ nodeId: 2, role, isIdentityRefused: role === 'refused' }, ...others];
       return Promise.resolve({ role: 'leader', nodeId: 1, members, membershipIndex, commitIndex });
     },
     change({ kind }) {
@@ -28,7 +28,7 @@ async function changesAfter(views, own = {}) {
   };
   const parts = {
     member: { admin, local: {} },
-    cluster: { self: SELF, peers: [] },
+    cluster: { self: SELF, peers },
     clock: { monotonicUs: () => 0 },
     log: { info() {}, warn() {} },
   };
@@ -58,4 +58,15 @@ test.concurrent.each([
   ],
 ])('a node that restarts with data %s', async (_, own, changes) => {
   expect(await changesAfter([['none', 3]], own)).toBe(changes);
+});
+
+test.concurrent.each([
+  ['waits for the third of three', [1], 3, ''],
+  ['votes once the third is a learner', [1, 3], 3, 'promote'],
+  ['votes as the second of two', [1], 2, 'promote'],
+])('a learner %s', async (_, ids, peerCount, changes) => {
+  const others = ids.map((nodeId) => ({ nodeId }));
+  // The same id, so that the leader is asked once for each step.
+  const peers = Array.from({ length: peerCount }, () => ({ id: 1 }));
+  expect(await changesAfter([['learner', 2]], {}, others, peers)).toBe(changes);
 });

@@ -72,6 +72,8 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
   }
   if (change.kind === 'remove') progress.admittedIndex = undefined;
   if (change.kind === 'promote' && isCommitted) progress.admittedIndex = membershipIndex;
+  if (change.kind === 'promote' && wouldBeOneOfTwo(leader, parts.cluster))
+    return 'waiting for a third member, because two voters would stop if either of them did';
   const result = await admin.change(
     change,
     clock.monotonicUs() + CHANGE_US,
@@ -82,6 +84,11 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
   return result.refusal === 'unreachable'
     ? `the leader cannot reach this node at ${result.address} (${result.problem})`
     : refusalOf(result.refusal, change.id).message;
+}
+
+/** Whether a cluster of one grows to three or more, and no third node has arrived. Such a growth may yet be rolled back. */
+function wouldBeOneOfTwo({ members }: NodeView, { peers }: ClusterSettings): boolean {
+  return members.length === 2 && peers.length > 2;
 }
 
 /** Only members get the log. */
