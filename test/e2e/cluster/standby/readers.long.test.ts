@@ -148,6 +148,16 @@ test('a disaster resets only positions beyond the cut, and the source is fenced 
   });
 });
 
+test('a source that was fenced before a disaster hands over when it returns', async () => {
+  const [source, standby] = await Site.pair(1);
+  await source.command('fence');
+  await source.kill();
+  await repeated(() => standby.command('promote'));
+  await source.revive();
+  await source.nodes[0].until('the handover', (it) => it.fence?.successors.length > 0);
+  expect((await source.command('unfence')).stderr).toContain('--force');
+});
+
 test('a mirror that is behind a reader refuses it, and the SDK goes on once it has caught up', async () => {
   const [source, standby] = [await Site.plan(1), await Site.plan(1, { QUEEN_HTTP_WORKERS: '1' })];
   await source.start();

@@ -142,7 +142,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: {
         description: 'The cluster.',
         schema: LinkSource,
-        example: { clusterId: QUEUE_ID, dataVersion: 5, fenced: false },
+        example: { clusterId: QUEUE_ID, dataVersion: 5, fenced: false, handedOver: false },
       },
     },
     handler: sourceHandler,
@@ -172,7 +172,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: {
         description: 'The cluster.',
         schema: LinkSource,
-        example: { clusterId: QUEUE_ID, dataVersion: 6, fenced: true },
+        example: { clusterId: QUEUE_ID, dataVersion: 6, fenced: true, handedOver: true },
       },
     },
     errors: [...WRITE_ERRORS, 'internal_only', 'link_conflict', 'cluster_version'],

@@ -1,6 +1,7 @@
 // What a source serves to its mirrors. They present the link token, which can read and fence.
 
 import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
+import { isHandedOver } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { createHash, timingSafeEqual } from 'node:crypto';
@@ -22,7 +23,8 @@ export function sourceHandler(edge: Edge): Handler {
   return (exchange) => {
     checkToken(edge, exchange);
     const { clusterId, clusterVersion: dataVersion } = edge.admin.view();
-    return json({ clusterId, dataVersion, fenced: isFenced(edge) });
+    const handedOver = isHandedOver(edge.broker.status().site);
+    return json({ clusterId, dataVersion, fenced: isFenced(edge), handedOver });
   };
 }
 

@@ -33,6 +33,8 @@ export interface SourceFacts {
   readonly clusterId: string;
   readonly dataVersion: number;
   readonly fenced: boolean;
+  /** Absent up to 0.5.0. */
+  readonly handedOver?: boolean;
 }
 
 /** Entries of the source, and the ids of its encryption keys. */

@@ -263,8 +263,10 @@ export class Standby implements StandbyNode {
     const { signal } = this.#running;
     const isWritable = async (url: string): Promise<boolean> => {
       try {
-        const { clusterId, fenced } = await client.facts(url);
-        return clusterId === this.#file.sourceId && !fenced && !(await this.#fence(client, url));
+        const { clusterId, fenced, handedOver = fenced } = await client.facts(url);
+        if (clusterId !== this.#file.sourceId || handedOver) return false;
+        // Also behind an operator's fence, which keeps readers waiting and is lifted without `--force`.
+        return !(await this.#fence(client, url)) && !fenced;
       } catch (error) {
         if (error instanceof SourceError) return false;
         throw error;
