@@ -1,6 +1,7 @@
 // Groups of the consumer protocol: how soon a new member reads, and what idle members cost.
 
 import {
+  API_VERSIONS,
   batchOf,
   CONSUMER_GROUP_HEARTBEAT,
   ERROR,
@@ -146,6 +147,9 @@ class Member {
   }
 
   async #run(startMs: number): Promise<void> {
+    // The interval of a waiting member depends on its library.
+    const software = { clientSoftwareName: 'apache-kafka-java', clientSoftwareVersion: '4' };
+    await this.#connection.request(API_VERSIONS, software);
     let changes: object = {
       rebalanceTimeoutMs: 300_000,
       subscribedTopicNames: [NAME],

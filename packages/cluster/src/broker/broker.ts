@@ -105,6 +105,8 @@ export interface BrokerStatus {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
+  /** The log time of the last entry in this node's state. */
+  readonly appliedUs?: number;
   /**
    * The index that this node must apply to have caught up after its start or an absence; undefined
    * until a leader has reported one.

@@ -273,6 +273,7 @@ export class LocalBroker implements NodeBroker {
       lastIndex: raft.lastIndex,
       commitIndex: raft.commitIndex,
       appliedIndex: this.#parts.replica.appliedIndex,
+      appliedUs: this.#parts.replica.engine.state.closedUs,
       catchUpIndex: this.#parts.leadership.catchUpIndex,
       isDiskStalled: this.isDiskStalled,
       clockOffsetUs: this.#parts.leadership.clockOffsetUs,

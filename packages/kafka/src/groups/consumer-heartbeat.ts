@@ -24,6 +24,12 @@ type Request = Decoded<typeof CONSUMER_GROUP_HEARTBEAT.request>;
 /** The heartbeat interval of a member that waits for partitions, so that they are not unread for a whole interval. */
 const WAITING_INTERVAL_MS = 250;
 
+/**
+ * The libraries that get that interval: Java's and franz-go. librdkafka, which has many names, takes the interval as
+ * the timeout of its next heartbeat, and would never again get a response over a slow connection.
+ */
+const POLLING_SOFTWARE: ReadonlySet<string> = new Set(['apache-kafka-java', 'kgo']);
+
 /** The route, with the state that it keeps on one node. */
 export function consumerHeartbeatRoute(ids: MemberIds): Route {
   const patterns = new PatternChecks();
@@ -55,12 +61,13 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
         partitions: lanes,
       }));
       const { clock, settings } = context.port;
+      const asksSoon = (isWaiting || hasNewTopics) && POLLING_SOFTWARE.has(context.connection.software);
       return {
         memberId,
         memberEpoch: generation,
         heartbeatIntervalMs: Math.min(
           intervals.next(clock.monotonicUs() / 1000, settings.groupHeartbeatIntervalMs),
-          isWaiting || hasNewTopics ? WAITING_INTERVAL_MS : Infinity,
+          asksSoon ? WAITING_INTERVAL_MS : Infinity,
         ),
         assignment: topicPartitions ? { topicPartitions } : null,
       };
@@ -117,6 +124,7 @@ async function operationOf(
     memberId: request.memberId,
     instanceId: request.instanceId ?? undefined,
     epoch: request.memberEpoch,
+    connectedUs: request.memberEpoch < 0 ? context.connection.connectedUs : undefined,
     clientId: shortClientId(context.clientId),
     clientHost: `/${context.connection.remoteAddress}`,
     sessionTimeoutMs: settings.groupSessionTimeoutMs,

@@ -49,6 +49,8 @@ export interface ConnectionParts {
 /** Serves the requests of one socket. */
 export class Connection implements ClientConnection {
   readonly remoteAddress: string;
+  readonly connectedUs: number;
+  software = '';
   readonly signal = new Cancellation();
   readonly #socket: Socket;
   readonly #parts: ConnectionParts;
@@ -79,6 +81,7 @@ export class Connection implements ClientConnection {
     this.#socket = socket;
     this.#parts = parts;
     this.remoteAddress = socket.remoteAddress ?? '';
+    this.connectedUs = port.broker.status().appliedUs ?? 0;
     this.#login = new Login(port);
     this.#reader = new FrameReader(() => {
       const { session } = this.#login;

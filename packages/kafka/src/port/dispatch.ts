@@ -31,6 +31,9 @@ import type { ClientConnection, Port, RequestContext, Route } from './route.ts';
 
 const AUDITED_NAMES_MAX = 100;
 
+/** A connection keeps no longer name of a client's library. */
+const SOFTWARE_LENGTH_MAX = 64;
+
 const CONNECTION_APIS: readonly Api[] = [API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE];
 
 /** The highest versions that are offered until every member has the consumer protocol; -1 for none. */
@@ -86,7 +89,7 @@ export class Dispatcher {
     const { header, api, request, decodedBytes } = decoded;
     count(this.#port.counters.requests, api.name);
     const route = this.#routes.get(api.key);
-    if (route === undefined) return this.#serveConnectionApi(header, request, client.login);
+    if (route === undefined) return this.#serveConnectionApi(header, request, client);
     // Produce counts its elements itself, together with its records.
     const heldBytes = route.isPipelined === true ? 0 : Math.max(0, decodedBytes - UNCOUNTED_BYTES);
     const context = this.#contextOf(
@@ -200,9 +203,13 @@ export class Dispatcher {
   #serveConnectionApi(
     header: RequestHeader,
     request: unknown,
-    login: Login,
+    { connection, login }: Client,
   ): Reply | Promise<Reply> {
-    if (header.key === API_VERSIONS.key) return this.#versions(header, ERROR.NONE);
+    if (header.key === API_VERSIONS.key) {
+      const { clientSoftwareName } = request as { clientSoftwareName: string };
+      connection.software = clientSoftwareName.length > SOFTWARE_LENGTH_MAX ? '' : clientSoftwareName;
+      return this.#versions(header, ERROR.NONE);
+    }
     if (header.key === SASL_AUTHENTICATE.key) {
       return this.#authenticate((request as { authBytes: Uint8Array }).authBytes, login, header);
     }

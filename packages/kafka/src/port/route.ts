@@ -20,6 +20,10 @@ export interface Port extends Host {
 /** One object for each connection, so it can be the key of a WeakMap. */
 export interface ClientConnection {
   readonly remoteAddress: string;
+  /** The log time of the last entry that this node had applied when the connection opened. */
+  readonly connectedUs: number;
+  /** The name of the client's library, from its ApiVersions request; empty if it gave none. */
+  software: string;
   /** Aborts when the client is gone or the node stops. A handler that waits must then return. */
   readonly signal: CancelSignal;
   /** Whether the client has ended the connection, or it is lost. */

@@ -8,6 +8,7 @@ import { readToolOptions } from '@queen-ts/bench/tool-options';
 import { chosenScenarios } from '../../../support/scenario-choice.ts';
 import { connect, consoleTools, streams } from './applications.ts';
 import { compare } from './comparison/compare.ts';
+import { badConnections } from './connections.ts';
 import { EXACTLY_ONCE } from './exactly-once.ts';
 import { failover } from './failover.ts';
 import { kafkaGoGaps } from './gaps.ts';
@@ -30,6 +31,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   comparison: compare,
   failover,
   protocols: groupProtocols,
+  connections: badConnections,
   sites: changeOfSite,
   ...EXACTLY_ONCE,
   soak: streamsSoak,
@@ -52,7 +54,7 @@ const { names, start } = readToolOptions(
       isApache
         ? NAMES.filter(
             (it) =>
-              !['failover', 'protocols', 'sites', 'soak', 'kafka-go'].includes(it) &&
+              !['failover', 'protocols', 'connections', 'sites', 'soak', 'kafka-go'].includes(it) &&
               !(it in EXACTLY_ONCE),
           )
         : NAMES,

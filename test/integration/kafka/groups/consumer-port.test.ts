@@ -192,10 +192,31 @@ test.each([
   expect((await described(group)).members).toHaveLength(count);
 });
 
-test('a leave on a new connection takes effect when it is repeated', async () => {
+test('a leave on a connection from before the join takes effect when it is repeated', async () => {
+  const other = await nodes.first.connect();
+  await other.request(API_VERSIONS, {});
   await beat('moved', JOIN);
-  await insist('moved', LATE.leave, await nodes.first.connect());
+  expect((await beat('moved', LATE.leave, other)).errorCode).toBe(ERROR.COORDINATOR_LOAD_IN_PROGRESS);
+  await beat('moved', LATE.leave, other);
   expect((await described('moved')).members).toEqual([]);
+});
+
+test.each([-1, -2])('a leave with epoch %i on a new connection lets a successor join', async (memberEpoch) => {
+  const [group, instance] = [`cut ${memberEpoch}`, { instanceId: 'i' }];
+  await beat(group, { ...JOIN, ...instance });
+  const left = await beat(group, { memberEpoch, ...instance }, await nodes.first.connect());
+  const next = await beat(group, { ...JOIN, ...instance, memberId: 'b' });
+  expect([left.errorCode, next.assignment?.topicPartitions[0].partitions]).toEqual([0, [0, 1]]);
+});
+
+test.each([
+  ['apache-kafka-java', 250],
+  ['confluent-kafka-python', 5000],
+])('a waiting member of %s gets an interval of %i ms', async (clientSoftwareName, ms) => {
+  const own = await nodes.first.connect();
+  await own.request(API_VERSIONS, { clientSoftwareName });
+  await beat(clientSoftwareName, { ...JOIN, memberId: 'b' });
+  expect((await beat(clientSoftwareName, JOIN, own)).heartbeatIntervalMs).toBe(ms);
 });
 
 test('a classic member commits through both changes of type, which the listings show', async () => {
@@ -231,7 +252,7 @@ test('a classic member commits through both changes of type, which the listings 
 });
 
 test("a transaction's offsets and OffsetFetch need the member's epoch", async () => {
-  await beat('tx', JOIN);
+  const { assignment: all } = await beat('tx', JOIN);
   await beat('tx', { ...JOIN, memberId: 'b' });
   const names = {
     transactionalId: 'x',
@@ -253,6 +274,11 @@ test("a transaction's offsets and OffsetFetch need the member's epoch", async ()
       .groups[0];
   expect((await read(1)).topics[0].partitions[0].committedOffset).toBe(1);
   expect((await read(2)).errorCode).toBe(ERROR.STALE_MEMBER_EPOCH);
+
+  const { assignment } = await beat('tx', { memberEpoch: 1, topicPartitions: all.topicPartitions });
+  expect(await beat('tx', { memberEpoch: 1, ...assignment })).toMatchObject({ memberEpoch: 2 });
+  await client.request(ADD_OFFSETS_TO_TXN, claim);
+  expect(await commit(1)).toBe(0);
 });
 
 test('a cluster at version 5 offers none of it', async () => {

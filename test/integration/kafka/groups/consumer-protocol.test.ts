@@ -29,12 +29,27 @@ test('a partition moves after its owner has given it up, and the others stay', (
     ['t/0', 't/1'],
     ['t/2', 't/3'],
   ]);
-  expect([a.commit(6, 1), group.commit(6), group.commits()]).toEqual([
+  expect([a.commit(6, 1, 2), group.commit(6), group.commits()]).toEqual([
     'STALE_MEMBER_EPOCH',
     'UNKNOWN_MEMBER_ID',
     ['t/0=5'],
   ]);
   expect(a.beat({ epoch: 3 })).toBe('FENCED_MEMBER_EPOCH');
+});
+
+test('an earlier epoch commits for the partitions that its member has held since then', () => {
+  const { group, a, b } = start();
+  const accepted = (epoch) => [0, 1, 2, 3].filter((lane) => a.commit(1, epoch, lane) === 'NONE');
+  settle(a, b);
+  b.beat({ epoch: -1 });
+  settle(a);
+  settle(a, new Consumer(group, 'c', { names: ['u'] }));
+  expect([0, 1, 2, 3, 4, 5].map(accepted)).toEqual([[], [0, 1], [0, 1], [0, 1, 2, 3], [0, 1, 2, 3], []]);
+  const commits = [0, 2].map((lane) => ({ topic: 't', lane, offset: 9, leaderEpoch: -1, metadata: '' }));
+  expect(group.commit(9, { memberId: 'a', generation: 2, commits })).toBe('STALE_MEMBER_EPOCH');
+  a.reset();
+  settle(a);
+  expect(accepted(3)).toEqual([]);
 });
 
 test('a late copy of a heartbeat gives up nothing that its member has got since', () => {

@@ -91,8 +91,8 @@ export class Consumer {
     return error;
   }
 
-  commit(offset: number, generation = this.epoch) {
-    return this.group.commit(offset, { memberId: this.id, generation });
+  commit(offset: number, generation = this.epoch, lane = 0) {
+    return this.group.commit(offset, { memberId: this.id, generation, lane });
   }
 }
 

@@ -8,6 +8,7 @@ import type {
   KafkaCommit,
   KafkaGroupError,
   KafkaGroupOutcome,
+  KafkaMemberClaim,
   KafkaPartition,
 } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -17,6 +18,7 @@ import type { Scope } from '../../state/tenancy/scope.ts';
 import { chargeWork } from '../../state/work.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { checkClaim } from './membership.ts';
+import { partitionOf } from './partitions.ts';
 import { beyondLimit, outcomeOf } from './planned-group.ts';
 import type { PlannedGroup } from './planned-group.ts';
 import { decodeRow, encodeRow, KafkaGroups, keyPart, NO_BYTES, numberIn, ROW } from './state.ts';
@@ -47,6 +49,28 @@ export function planCommit(group: PlannedGroup, command: KafkaCommit): KafkaGrou
   const { writes, itemErrors } = admitted;
   if (writes.length > 0) storeCommits(group, writes, command.retentionMs);
   return outcomeOf('NONE', { itemErrors });
+}
+
+/**
+ * Checks that commits come from a current member. A commit can cross the heartbeat that raises its member's epoch, so
+ * an earlier epoch is accepted if the member has held every one of the partitions since then (KIP-1251).
+ */
+export function checkCommitClaim(
+  group: PlannedGroup,
+  claim: KafkaMemberClaim & Pick<KafkaCommit, 'commits'>,
+): KafkaGroupError {
+  const error = checkClaim(group, claim);
+  if (error !== 'STALE_MEMBER_EPOCH') return error;
+  const member = group.membersById.get(claim.memberId)!;
+  const { epoch, kept = [] } = group.ownership(member);
+  const held = new Set(kept.flatMap((it) => (it.epoch <= claim.generation ? it.partitions : [])));
+  const isHeld = (commit: KafkaPartition): boolean => {
+    const queue = topicOf(group.context.scope, commit);
+    return typeof queue === 'string' || held.has(partitionOf(queue, commit.lane));
+  };
+  if (claim.generation >= epoch || held.size === 0 || !claim.commits.every(isHeld)) return error;
+  group.heard(member);
+  return 'NONE';
 }
 
 /** Finds the valid commits, and checks that they fit. Changes nothing. */
@@ -170,7 +194,7 @@ function checkCommitter(group: PlannedGroup, command: KafkaCommit): KafkaGroupEr
     return group.isGranted(group.context.scope.grants) ? 'NONE' : 'GROUP_AUTHORIZATION_FAILED';
   }
   if (!group.exists) return 'ILLEGAL_GENERATION';
-  const error = checkClaim(group, command);
+  const error = checkCommitClaim(group, command);
   const awaitsSync = error === 'NONE' && group.row.state === 'CompletingRebalance';
   return awaitsSync ? 'REBALANCE_IN_PROGRESS' : error;
 }

@@ -24,7 +24,7 @@ import { isStorableName } from './stored-group.ts';
 import { followTopics, regroup } from './targets.ts';
 
 /** The most that a partition takes in the lists of its member together. */
-const PARTITION_BYTES = 27;
+const PARTITION_BYTES = 41;
 
 /** All members of a group may wait at once. In a larger group, their early heartbeats would slow the rebalance. */
 const POLLING_MEMBERS_MAX = 256;

@@ -25,12 +25,14 @@ export function fencingTokenOf(group: PlannedGroup, memberId: string): string | 
  */
 export function demandRepeat(
   group: PlannedGroup,
-  { memberId, epoch, fencingToken }: KafkaConsumerHeartbeat,
+  { memberId, epoch, fencingToken, connectedUs = 0 }: KafkaConsumerHeartbeat,
 ): KafkaGroupOutcome | undefined {
   const current = fencingTokenOf(group, memberId);
   if (current === undefined || fencingToken === current) return undefined;
   const member = group.membersById.get(memberId)!;
   const row = group.ownership(member);
+  // Java does not repeat a leave. One on a connection that is newer than the member's last join was sent after that join.
+  if (epoch < 0 && connectedUs >= row.boundUs) return undefined;
   // Clients send a leave, and the join after it, without waiting for a response. Neither may pass for a repeat.
   const forRepeat = `${current} for ${epoch}`;
   if (fencingToken === forRepeat) {

@@ -1,7 +1,7 @@
 // Moves one member of a `consumer` group towards its target. It first gives up what it must. Only then does it
 // get the new epoch, and those partitions of its target that no other member holds.
 
-import { MEMBER_EPOCH } from '@queen-ts/protocol/internal';
+import { MEMBER_EPOCH, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
 import { withNewToken } from './fencing.ts';
 import { byTopic, isSameList, queueIn, without } from './partitions.ts';
@@ -74,10 +74,29 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
     previousEpoch: report.epoch,
     assigned,
     revoking: [],
+    kept:
+      isJoin || group.state.clusterVersion < SINCE_VERSION.assignmentEpochs
+        ? undefined
+        : keptInto({ epoch, assigned }, old),
     isAcknowledged:
       isSame && (owned === undefined ? old.isAcknowledged : isSameList(owned, assigned)),
   };
   return store(row, Infinity);
+}
+
+/** Since which earlier epoch a member has held each partition of its next assignment. */
+function keptInto(
+  { epoch, assigned }: Pick<KafkaOwnershipRow, 'epoch' | 'assigned'>,
+  old: KafkaOwnershipRow,
+): KafkaOwnershipRow['kept'] {
+  const unlisted = new Set(without(old.assigned, without(old.assigned, assigned)));
+  const kept = (old.kept ?? []).map((it) => ({
+    epoch: it.epoch,
+    partitions: it.partitions.filter((partition) => unlisted.delete(partition)),
+  }));
+  if (epoch !== old.epoch) kept.push({ epoch: old.epoch, partitions: [...unlisted] });
+  const used = kept.filter(({ partitions }) => partitions.length > 0);
+  return used.length > 0 ? used : undefined;
 }
 
 /**

@@ -5,8 +5,7 @@ import type { KafkaGroupError, KafkaTransactionOffsets } from '@queen-ts/protoco
 import { chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { admitCommits, storeCommits } from '../kafka-groups/commits.ts';
-import { checkClaim } from '../kafka-groups/membership.ts';
+import { admitCommits, checkCommitClaim, storeCommits } from '../kafka-groups/commits.ts';
 import { PlannedGroup } from '../kafka-groups/planned-group.ts';
 import { keyPart, NO_BYTES, numberIn } from '../kafka-groups/state.ts';
 import { isGroupName } from '../kafka-groups/stored-group.ts';
@@ -68,7 +67,7 @@ function checkSender(group: PlannedGroup, command: KafkaTransactionOffsets): Kaf
   if (command.generation < 0 && command.memberId === '') {
     return group.isGranted(group.context.scope.grants) ? 'NONE' : 'GROUP_AUTHORIZATION_FAILED';
   }
-  const error = group.exists ? checkClaim(group, command) : 'ILLEGAL_GENERATION';
+  const error = group.exists ? checkCommitClaim(group, command) : 'ILLEGAL_GENERATION';
   // Producers know only the classic error.
   return error === 'STALE_MEMBER_EPOCH' ? 'ILLEGAL_GENERATION' : error;
 }

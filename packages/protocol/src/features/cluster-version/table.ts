@@ -82,6 +82,7 @@ export const SINCE_VERSION = {
   idClasses: 7,
   sharedTerms: 7,
   parkedTimers: 7,
+  assignmentEpochs: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

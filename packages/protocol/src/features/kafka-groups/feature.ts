@@ -132,6 +132,8 @@ export interface KafkaConsumerHeartbeat
   readonly owned?: ReturnType<typeof LANES_BY_TOPIC_ID.load> | undefined;
   /** From the outcome of the member's previous request on this connection; absent if that has had none. */
   readonly fencingToken?: string | undefined;
+  /** Of a leave: the log time of an entry that was applied before its connection opened. */
+  readonly connectedUs?: number | undefined;
 }
 
 /** The port sends this when a member's pattern matches other topics than before. */

@@ -96,6 +96,9 @@ const OWNERSHIP = storedRecord('o', {
   isOverLimit: field.boolean,
   /** When it last joined or changed its connection. It rises each time, and is part of its fencing token. */
   boundUs: field.uint,
+}, {
+  /** The partitions that it has held since an earlier epoch, by that epoch. */
+  kept: field.list(field.struct({ epoch: field.int, partitions: PARTITIONS })),
 });
 
 const COMMIT = storedRecord('c', {

@@ -112,11 +112,6 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   { why: 'older tools see a consumer group', where: /^DescribeGroups: consumer group:/ },
   {
-    why: 'a member that waits for partitions asks again soon',
-    where: /^ConsumerGroupHeartbeat: second member waits: heartbeatIntervalMs$/,
-    ours: /^250$/,
-  },
-  {
     why: 'a leave assigns at once',
     where: /^ConsumerGroupDescribe: empty: .*assignmentEpoch$/,
     ours: /^4$/,

@@ -91,6 +91,7 @@ export async function consumerMembers(s: Session): Promise<void> {
       groups: [{ groupId, memberId: memberId || null, memberEpoch: epoch, topics: null }],
     });
   }
+  await s.ask('gained partition, earlier epoch', OFFSET_COMMIT, commit({ groupId, memberId: 'b', generationId: 1 }));
   await s.ask('consumer group', OFFSET_DELETE, deleteOffset(groupId));
   await s.ask('consumer group', DELETE_GROUPS, { groupsNames: [groupId] });
   for (const id of 'abx') await beat(`${id} leaves`, id, -1);

@@ -104,11 +104,18 @@ public class Driver {
       while (System.in.available() == 0) {
         var records = consumer.poll(Duration.ofMillis(200));
         if (!records.isEmpty()) consumer.commitAsync();
+        if (System.getenv("KAFKA_KEEPS_COMMITTING") != null) commitAll(consumer);
         for (var it : records) System.out.println("read " + it.value());
         System.out.println("owns " + consumer.assignment().size());
       }
     }
     System.exit(0);
+  }
+
+  static void commitAll(Consumer<String, String> consumer) {
+    var offsets = new HashMap<org.apache.kafka.common.TopicPartition, OffsetAndMetadata>();
+    for (var it : consumer.assignment()) offsets.put(it, new OffsetAndMetadata(0));
+    consumer.commitSync(offsets);
   }
 
   static void follow(String topic) {
