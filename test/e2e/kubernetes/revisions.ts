@@ -93,7 +93,12 @@ export async function changeChartVersion(release: Release): Promise<void> {
   try {
     for (const version of ['0.5.0+abc123', `0.5.0+${'a'.repeat(47)}.${'b'.repeat(20)}`]) {
       await helm('package', join(ROOT, CHART), '--version', version, '--destination', folder);
-      await helm('upgrade', release.name, join(folder, `queen-ts-${version}.tgz`), '--reuse-values');
+      await helm(
+        'upgrade',
+        release.name,
+        join(folder, `queen-ts-${version}.tgz`),
+        '--reuse-values',
+      );
       await release.rolledOut();
     }
   } finally {

@@ -8,7 +8,13 @@ import { apply, get, helm, helmWithValues, kubectl, NAMESPACE, until } from './n
 import { OUTAGES } from './outages.ts';
 import { CHART, ROOT } from './release.ts';
 import type { Release } from './release.ts';
-import { changeChartVersion, drainNode, rollBackBrokenImage, rollBackFailedGrowth, rollBackGrowth } from './revisions.ts';
+import {
+  changeChartVersion,
+  drainNode,
+  rollBackBrokenImage,
+  rollBackFailedGrowth,
+  rollBackGrowth,
+} from './revisions.ts';
 
 /** @param pushed resolves when some more messages have been acknowledged. */
 type Scenario = (release: Release, pushed: () => Promise<void>) => Promise<unknown>;

@@ -61,7 +61,8 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
         partitions: lanes,
       }));
       const { clock, settings } = context.port;
-      const asksSoon = (isWaiting || hasNewTopics) && POLLING_SOFTWARE.has(context.connection.software);
+      const asksSoon =
+        (isWaiting || hasNewTopics) && POLLING_SOFTWARE.has(context.connection.software);
       return {
         memberId,
         memberEpoch: generation,

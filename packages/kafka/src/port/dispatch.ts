@@ -207,7 +207,8 @@ export class Dispatcher {
   ): Reply | Promise<Reply> {
     if (header.key === API_VERSIONS.key) {
       const { clientSoftwareName } = request as { clientSoftwareName: string };
-      connection.software = clientSoftwareName.length > SOFTWARE_LENGTH_MAX ? '' : clientSoftwareName;
+      connection.software =
+        clientSoftwareName.length > SOFTWARE_LENGTH_MAX ? '' : clientSoftwareName;
       return this.#versions(header, ERROR.NONE);
     }
     if (header.key === SASL_AUTHENTICATE.key) {

@@ -46,7 +46,10 @@ export async function badConnections(stage: Stage): Promise<string> {
     proxy.delayMs = 0;
     await member.finish('leave\n');
   }
-  assert.deepEqual(first.lines.filter((it) => it.startsWith('error')), []);
+  assert.deepEqual(
+    first.lines.filter((it) => it.startsWith('error')),
+    [],
+  );
   await first.finish('leave\n');
   await first.until('an empty group', async () => (await memberCount()) === 0);
 
@@ -68,16 +71,21 @@ class Proxy {
       const node = connect(nodePort, '127.0.0.1');
       let written = Promise.resolve();
       this.#clients.add(client);
-      client.on('data', (bytes: Buffer) => bytes.length >= 6 && this.#onRequest?.(bytes.readInt16BE(4)));
+      client.on(
+        'data',
+        (bytes: Buffer) => bytes.length >= 6 && this.#onRequest?.(bytes.readInt16BE(4)),
+      );
       client.pipe(node).on('data', (bytes: Buffer) => {
         const due = new Promise((resolve) => setTimeout(resolve, this.delayMs));
         written = Promise.all([written, due]).then(() => void client.write(bytes));
       });
       for (const socket of [client, node]) {
-        socket.on('error', () => {}).on('close', () => {
-          this.#clients.delete(client);
-          for (const it of [client, node]) it.destroy();
-        });
+        socket
+          .on('error', () => {})
+          .on('close', () => {
+            this.#clients.delete(client);
+            for (const it of [client, node]) it.destroy();
+          });
       }
     });
     server.listen(port, '127.0.0.1');

@@ -91,6 +91,9 @@ export const startApacheKafka: StartTarget = async (stage, kind) => {
   const settings = {
     'num.partitions': DEFAULT_PARTITIONS,
     'group.initial.rebalance.delay.ms': '0',
+    // Otherwise a heartbeat's response depends on when an assignment is ready.
+    'group.consumer.assignment.interval.ms': '0',
+    'group.consumer.assignor.offload.enable': 'false',
   };
   if (kind !== 'secure') return startKafka(stage, { jvmFlags, settings });
   const { login, bothFile } = makeSecrets(stage);

@@ -196,18 +196,23 @@ test('a leave on a connection from before the join takes effect when it is repea
   const other = await nodes.first.connect();
   await other.request(API_VERSIONS, {});
   await beat('moved', JOIN);
-  expect((await beat('moved', LATE.leave, other)).errorCode).toBe(ERROR.COORDINATOR_LOAD_IN_PROGRESS);
+  expect((await beat('moved', LATE.leave, other)).errorCode).toBe(
+    ERROR.COORDINATOR_LOAD_IN_PROGRESS,
+  );
   await beat('moved', LATE.leave, other);
   expect((await described('moved')).members).toEqual([]);
 });
 
-test.each([-1, -2])('a leave with epoch %i on a new connection lets a successor join', async (memberEpoch) => {
-  const [group, instance] = [`cut ${memberEpoch}`, { instanceId: 'i' }];
-  await beat(group, { ...JOIN, ...instance });
-  const left = await beat(group, { memberEpoch, ...instance }, await nodes.first.connect());
-  const next = await beat(group, { ...JOIN, ...instance, memberId: 'b' });
-  expect([left.errorCode, next.assignment?.topicPartitions[0].partitions]).toEqual([0, [0, 1]]);
-});
+test.each([-1, -2])(
+  'a leave with epoch %i on a new connection lets a successor join',
+  async (memberEpoch) => {
+    const [group, instance] = [`cut ${memberEpoch}`, { instanceId: 'i' }];
+    await beat(group, { ...JOIN, ...instance });
+    const left = await beat(group, { memberEpoch, ...instance }, await nodes.first.connect());
+    const next = await beat(group, { ...JOIN, ...instance, memberId: 'b' });
+    expect([left.errorCode, next.assignment?.topicPartitions[0].partitions]).toEqual([0, [0, 1]]);
+  },
+);
 
 test.each([
   ['apache-kafka-java', 250],

@@ -44,8 +44,21 @@ test('an earlier epoch commits for the partitions that its member has held since
   b.beat({ epoch: -1 });
   settle(a);
   settle(a, new Consumer(group, 'c', { names: ['u'] }));
-  expect([0, 1, 2, 3, 4, 5].map(accepted)).toEqual([[], [0, 1], [0, 1], [0, 1, 2, 3], [0, 1, 2, 3], []]);
-  const commits = [0, 2].map((lane) => ({ topic: 't', lane, offset: 9, leaderEpoch: -1, metadata: '' }));
+  expect([0, 1, 2, 3, 4, 5].map(accepted)).toEqual([
+    [],
+    [0, 1],
+    [0, 1],
+    [0, 1, 2, 3],
+    [0, 1, 2, 3],
+    [],
+  ]);
+  const commits = [0, 2].map((lane) => ({
+    topic: 't',
+    lane,
+    offset: 9,
+    leaderEpoch: -1,
+    metadata: '',
+  }));
   expect(group.commit(9, { memberId: 'a', generation: 2, commits })).toBe('STALE_MEMBER_EPOCH');
   a.reset();
   settle(a);

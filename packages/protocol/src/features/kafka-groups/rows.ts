@@ -76,30 +76,34 @@ const SUBSCRIPTION = storedRecord(
   },
 );
 
-const OWNERSHIP = storedRecord('o', {
-  epoch: field.int,
-  /** The epoch that the member still has if it missed a response. */
-  previousEpoch: field.int,
-  /** What it may read, and what it has yet to give up. No other member gets either. */
-  assigned: PARTITIONS,
-  revoking: PARTITIONS,
-  /** The part of `assigned` that it has not reported yet, and may still be taking. */
-  unreported: PARTITIONS,
-  /** Whether it has reported that it owns all of `assigned`. */
-  isAcknowledged: field.boolean,
-  target: PARTITIONS,
-  /** The members that may hold a part of the target; absent if they are many. */
-  holders: field.optional(field.list(field.text)),
-  /** A hash of its topics and their sizes when the target was computed. */
-  topicsHash: field.uint,
-  /** Whether one of its topics is unassigned, because the group has too many partitions. */
-  isOverLimit: field.boolean,
-  /** When it last joined or changed its connection. It rises each time, and is part of its fencing token. */
-  boundUs: field.uint,
-}, {
-  /** The partitions that it has held since an earlier epoch, by that epoch. */
-  kept: field.list(field.struct({ epoch: field.int, partitions: PARTITIONS })),
-});
+const OWNERSHIP = storedRecord(
+  'o',
+  {
+    epoch: field.int,
+    /** The epoch that the member still has if it missed a response. */
+    previousEpoch: field.int,
+    /** What it may read, and what it has yet to give up. No other member gets either. */
+    assigned: PARTITIONS,
+    revoking: PARTITIONS,
+    /** The part of `assigned` that it has not reported yet, and may still be taking. */
+    unreported: PARTITIONS,
+    /** Whether it has reported that it owns all of `assigned`. */
+    isAcknowledged: field.boolean,
+    target: PARTITIONS,
+    /** The members that may hold a part of the target; absent if they are many. */
+    holders: field.optional(field.list(field.text)),
+    /** A hash of its topics and their sizes when the target was computed. */
+    topicsHash: field.uint,
+    /** Whether one of its topics is unassigned, because the group has too many partitions. */
+    isOverLimit: field.boolean,
+    /** When it last joined or changed its connection. It rises each time, and is part of its fencing token. */
+    boundUs: field.uint,
+  },
+  {
+    /** The partitions that it has held since an earlier epoch, by that epoch. */
+    kept: field.list(field.struct({ epoch: field.int, partitions: PARTITIONS })),
+  },
+);
 
 const COMMIT = storedRecord('c', {
   offset: field.int,

@@ -78,7 +78,12 @@ export const LinkStatus = z
   .describe('The part that a node plays in a pair of sites.');
 
 export const LinkSource = z
-  .object({ clusterId: z.string(), dataVersion: Count, fenced: z.boolean(), handedOver: z.boolean() })
+  .object({
+    clusterId: z.string(),
+    dataVersion: Count,
+    fenced: z.boolean(),
+    handedOver: z.boolean(),
+  })
   .describe('A node of a source, as its mirrors see it.');
 
 export const SCHEMAS: NamedSchemas = { requests: {}, responses: { LinkStatus, LinkSource } };

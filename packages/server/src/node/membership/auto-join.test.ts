@@ -16,7 +16,9 @@ async function changesAfter(views, own = {}, others = [], peers = []) {
       if (views.length === 0) running.abort();
       index = membershipIndex + 1;
       const members =
-        role === 'none' ? [] : [{ nodeId: 2, role, isIdentityRefused: role === 'refused' }, ...others];
+        role === 'none'
+          ? []
+          : [{ nodeId: 2, role, isIdentityRefused: role === 'refused' }, ...others];
       return Promise.resolve({ role: 'leader', nodeId: 1, members, membershipIndex, commitIndex });
     },
     change({ kind }) {

@@ -43,6 +43,12 @@ export const ACCEPTED: readonly Accepted[] = [
     where: /configs\[(queen\.keys|message\.(downconversion|format|timestamp\.difference)\..*?)\]/,
   },
   {
+    why: 'the newest topic configs are absent',
+    where:
+      /configs\[(remote\.copy\.lag\.(ms|bytes)|max\.decompressed\.message\.bytes|errors\.deadletterqueue\.group\.enable)\]/,
+    ours: /^absent$/,
+  },
+  {
     why: 'configs have no synonyms',
     where: /^DescribeConfigs: synonyms: .*\.synonyms/,
     ours: /^(absent|\[\])$/,

@@ -35,6 +35,8 @@ const BAD_JOINS = {
   'unknown group': { groupId: 'never', memberEpoch: 1 },
 };
 
+const shifted = (s: Session, epoch: number) => (epoch > 0 ? epoch + s.epochShift : epoch);
+
 function requestsOf(s: Session, groupId: string) {
   return {
     beat: (label: string, memberId: string, memberEpoch: number, more: object = {}) => {
@@ -42,7 +44,7 @@ function requestsOf(s: Session, groupId: string) {
       return s.ask(label, CONSUMER_GROUP_HEARTBEAT, {
         groupId,
         memberId,
-        memberEpoch,
+        memberEpoch: shifted(s, memberEpoch),
         ...(memberEpoch === 0 && JOIN),
         ...more,
       });
@@ -54,6 +56,8 @@ function requestsOf(s: Session, groupId: string) {
 export async function consumerMembers(s: Session): Promise<void> {
   const groupId = 'n';
   const { beat, describe } = requestsOf(s, groupId);
+  const first = await s.call(CONSUMER_GROUP_HEARTBEAT, { groupId: 'n1', memberId: 'a', ...JOIN });
+  s.epochShift = first.memberEpoch - 1;
   for (const [label, change] of Object.entries(BAD_JOINS))
     await beat(label, 'a', 0, { groupId: 'bad', ...change });
   await s.ask('no member id, v0', CONSUMER_GROUP_HEARTBEAT, { groupId: 'n0', ...JOIN }, 0);
@@ -86,12 +90,22 @@ export async function consumerMembers(s: Session): Promise<void> {
     ['', -1],
   ] as const) {
     const label = `"${memberId}" in epoch ${epoch}`;
-    await s.ask(label, OFFSET_COMMIT, commit({ groupId, memberId, generationId: epoch }));
+    await s.ask(
+      label,
+      OFFSET_COMMIT,
+      commit({ groupId, memberId, generationId: shifted(s, epoch) }),
+    );
     await s.ask(label, OFFSET_FETCH, {
-      groups: [{ groupId, memberId: memberId || null, memberEpoch: epoch, topics: null }],
+      groups: [
+        { groupId, memberId: memberId || null, memberEpoch: shifted(s, epoch), topics: null },
+      ],
     });
   }
-  await s.ask('gained partition, earlier epoch', OFFSET_COMMIT, commit({ groupId, memberId: 'b', generationId: 1 }));
+  await s.ask(
+    'gained partition, earlier epoch',
+    OFFSET_COMMIT,
+    commit({ groupId, memberId: 'b', generationId: shifted(s, 1) }),
+  );
   await s.ask('consumer group', OFFSET_DELETE, deleteOffset(groupId));
   await s.ask('consumer group', DELETE_GROUPS, { groupsNames: [groupId] });
   for (const id of 'abx') await beat(`${id} leaves`, id, -1);
@@ -116,6 +130,8 @@ export async function staticConsumers(s: Session): Promise<void> {
 
 export async function mixedMembers(s: Session): Promise<void> {
   const groupId = 'nm';
+  // A first member without topics gets epoch 1 in Kafka too.
+  s.epochShift = 0;
   const { beat, describe } = requestsOf(s, groupId);
   await beat('before a classic member', 'a', 0, { subscribedTopicNames: [] });
   await s.ask(

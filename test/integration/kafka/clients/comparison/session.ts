@@ -14,6 +14,7 @@ const RESPONSE_DEADLINE_MS = 20_000;
 
 /** Fields whose values each broker invents. Only the label of such a value is compared. */
 const INVENTED = /^(memberId|leader|topicId|clusterId|producerId|port|logAppendTimeMs)$/;
+const EPOCH = /^(member|group|assignment)Epoch$/;
 /** Prose, which is not compared. */
 const PROSE = /(^e|E)rrorMessage$|^documentation$/;
 /** The fields that name an element of a list. The order of such a list has no meaning. */
@@ -22,6 +23,8 @@ const NAMING = ['name', 'topic', 'groupId', 'resourceName', 'partitionIndex', 'i
 export class Session {
   /** The responses by API name and label, each as `path → value`. */
   readonly exchanges = new Map<string, ReadonlyMap<string, string>>();
+  /** How much higher than 1 the first epoch of a `consumer` group is. Responses are kept without it. */
+  epochShift = 0;
   readonly #address: string;
   readonly #labels = new Map<string, string>();
   /** Members of the consumer protocol keep their connection. It ends with the broker. */
@@ -117,6 +120,8 @@ export class Session {
       for (const [name, inner] of Object.entries(value)) {
         yield* this.#flatten(path === '' ? name : `${path}.${name}`, name, inner);
       }
+    } else if (EPOCH.test(field) && Number(value) > 0) {
+      yield [path, String(Number(value) - this.epochShift)];
     } else {
       const isInvented = INVENTED.test(field) && value !== null && value !== '' && value !== -1;
       yield [path, isInvented ? this.#labelOf(field, value) : JSON.stringify(value)];
