@@ -116,6 +116,23 @@ describe('the pages of the package', () => {
     expect(dead, 'Name an internals page by its path in backticks, without a link').toEqual([]);
   });
 
+  it('name only files in the package, except those of a clone', () => {
+    const ofClone =
+      /^(docs\/(internals|openapi)|packages\/|node_modules|ARCHITECTURE|CONTRIBUTING|compose.yaml)/;
+    const deployed = globSync('deploy/**/*.*', { cwd: ROOT });
+    const missing = pages.flatMap((page) =>
+      matches(read(page), /(\w[\w./-]*\.[a-z]+)\b/g)
+        .flatMap((it) => [
+          it,
+          join(dirname(page), it),
+          ...deployed.filter((path) => path.endsWith(`/${it}`)),
+        ])
+        .filter((path) => !ofClone.test(path) && !isPacked(path) && existsSync(join(ROOT, path)))
+        .map((path) => `${page}: ${path}`),
+    );
+    expect(missing).toEqual([]);
+  });
+
   it('name only internals pages that exist', () => {
     const named = pages.flatMap((page) => matches(read(page), /`(docs\/internals[^`]*)`/g));
     expect(named).toContain('docs/internals/README.md');
