@@ -63,6 +63,19 @@ test.each([
   expect(await queen.queue(name).wait(false).pop()).toMatchObject([{ data: 'long' }]);
 });
 
+test.each(['before', 'after', 'never'])(
+  'under Deno, a signal listener that is added %s decides the exit',
+  async (when) => {
+    const { output, ended } = project.start(
+      [bin('deno'), 'run', '--allow-net=127.0.0.1', 'deno-signal.mjs', broker.process.url, when],
+      { env: OFFLINE },
+    );
+    await eventually('the program runs', () => output.stdout + output.stderr !== '');
+    process.kill(Number(output.stdout), 'SIGTERM');
+    expect([await ended, output.stderr]).toEqual([when === 'never' ? 0 : 7, '']);
+  },
+);
+
 test('in workerd, concurrent requests share one client', async () => {
   const port = await reservePort();
   await bundle('edge.mjs');
@@ -107,6 +120,7 @@ test('in workerd, concurrent requests share one client', async () => {
     request: 42,
     ack: [[1, 2], true],
     watch: { payload: 1 },
+    standby: [true, true, true],
   })) {
     const results = await Promise.all(Array.from({ length: 20 }, (_, i) => call(`${name}/${i}`)));
     expect(results, name).toMatchObject(results.map(() => expected));

@@ -65,6 +65,8 @@ interface Options {
   untracedQueues: readonly string[];
   /** Push requests in flight at once. With 1, all pushes are stored in the order of the calls, not only those of a partition. */
   maxPushesInFlight: number;
+  /** Connections that the runtime opens at once, of which long polls leave two free. Null takes the runtime's usual limit. */
+  maxConnections: number | null;
   /** Whether pushes have the binary form, which costs less. `auto`: to busy queues, while the broker accepts it. */
   binaryPush: boolean | 'auto';
   /** With `binaryPush: true`, on Node from 22.15: compresses the messages of pushes and transactions. */
@@ -118,6 +120,7 @@ export const CLIENT_DEFAULTS = Object.freeze({
   openTelemetry: null,
   untracedQueues: Object.freeze<string[]>([]),
   maxPushesInFlight: 4,
+  maxConnections: null,
   binaryPush: 'auto',
   pushCompression: false,
   framedPop: 'auto',
@@ -196,6 +199,7 @@ function check(settings: Settings): void {
   bound('bufferMaxMessages', settings.bufferMaxMessages, 1);
   bound('maxPendingBytes', settings.maxPendingBytes, 1);
   wholeNumber('maxPushesInFlight', settings.maxPushesInFlight, 1);
+  if (settings.maxConnections !== null) bound('maxConnections', settings.maxConnections, 1);
   const { untracedQueues } = settings;
   if (!Array.isArray(untracedQueues) || untracedQueues.some((it) => typeof it !== 'string'))
     throw invalidArgument('untracedQueues must be a list of names');

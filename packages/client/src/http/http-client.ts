@@ -9,6 +9,7 @@ import { BusySet } from '../platform/busy-map.ts';
 import { mintId } from '../platform/ids.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
 import { Capabilities } from './capabilities.ts';
+import { ConnectionLimit } from './connection-limit.ts';
 import {
   isPage,
   isUnreachable,
@@ -103,6 +104,7 @@ export class HttpClient {
   /** Undefined without `standbyUrls`. */
   readonly #sites: Sites | undefined;
   readonly #keptToken: KeptToken;
+  readonly #limit: ConnectionLimit | undefined;
   /** Empty when a request has no other node to go to. */
   readonly #watches = new Map<string, () => SilenceWatch>();
   readonly #headers: Record<string, string> = { 'queen-strict': 'true' };
@@ -117,6 +119,7 @@ export class HttpClient {
     this.#transport = transport;
     this.#log = log;
     this.#keptToken = new KeptToken(settings.timers);
+    this.#limit = ConnectionLimit.of(settings);
     this.#probes = new Probes(settings, transport);
     const { standbyUrls, enableFailover, connectTimeoutMillis } = settings;
     const onMove = (nodes: Nodes, urls: readonly string[]): void => {
@@ -151,8 +154,8 @@ export class HttpClient {
   /** Resolves with the parsed body, or undefined if it is empty. Rejects with a QueenError. */
   send<T>(request: Request): Promise<T> {
     const response =
-      request.choosePath?.().then((path) => this.#sendWithRetries<T>({ ...request, path })) ??
-      this.#sendWithRetries<T>(request);
+      request.choosePath?.().then((path) => this.#sendWithinLimit<T>({ ...request, path })) ??
+      this.#sendWithinLimit<T>(request);
     if (request.method !== 'GET' && request.isRead !== true) {
       const forget = (): void => void this.#writes.delete(write);
       const write = response.then(forget, forget);
@@ -184,9 +187,11 @@ export class HttpClient {
           fail('timeout', `no data for ${timeoutMillis} ms`),
         );
       });
+    const release = this.#limit?.holdStream();
     try {
       for (let chunk = await read(); chunk !== undefined; chunk = await read()) yield chunk;
     } finally {
+      release?.();
       stream.cancel();
     }
   }
@@ -194,6 +199,15 @@ export class HttpClient {
   /** Resolves when the writes that are in progress now have ended. */
   async drainWrites(): Promise<void> {
     await Promise.all(this.#writes);
+  }
+
+  #sendWithinLimit<T>(request: Request): Promise<T> {
+    if (this.#limit === undefined || request.longPollMs === undefined)
+      return this.#sendWithRetries(request);
+    return this.#limit.poll(request, {
+      send: (it) => this.#sendWithRetries(it),
+      pause: (delayMs, signal) => this.pause(delayMs, signal),
+    }) as Promise<T>;
   }
 
   async #sendWithRetries<T>(request: Request): Promise<T> {

@@ -28,7 +28,10 @@ export class Probes {
   }
 
   /** Resolves with the response of `/health`, or with undefined if there is none. */
-  async request(baseUrl: string): Promise<TransportResponse | undefined> {
+  async request(
+    baseUrl: string,
+    timeoutMs: number = this.#settings.connectTimeoutMillis,
+  ): Promise<TransportResponse | undefined> {
     if (this.#isClosed) return undefined;
     const headers = { ...this.#settings.headers };
     const request = { baseUrl, path: '/health', method: 'GET', headers, body: undefined };
@@ -41,7 +44,7 @@ export class Probes {
         resolve(undefined);
       };
     });
-    const cancelTimer = SYSTEM_TIMERS.schedule(this.#settings.connectTimeoutMillis, cancel);
+    const cancelTimer = SYSTEM_TIMERS.schedule(timeoutMs, cancel);
     this.#cancels.add(cancel);
     const result = await health.catch(() => undefined);
     this.#cancels.delete(cancel);

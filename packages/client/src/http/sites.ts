@@ -4,7 +4,7 @@
 import type { Settings } from '../core/options.ts';
 import { Nodes } from './nodes.ts';
 import type { Probes } from './probes.ts';
-import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
+import { callScope, ISOLATES_REQUESTS } from '../platform/isolation.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
 
 /** The least time between two looks at the sites while requests fail. */
@@ -29,6 +29,7 @@ export class Sites {
   #generation = 0;
   #lookedAtMs = -Infinity;
   #look: Promise<void> | undefined;
+  #lookScope = '';
   #hasLooked = false;
   #usedAtMs = -Infinity;
   #idleLook: Promise<void> | undefined;
@@ -49,7 +50,9 @@ export class Sites {
     const { timers, healthRetryAfterMillis } = this.#settings;
     const wasIdle = timers.now() - this.#usedAtMs >= IDLE_MS;
     this.#usedAtMs = timers.now();
-    const look = this.look(wasIdle ? 0 : healthRetryAfterMillis);
+    // In workerd no probe can go on in the background, and each takes one of a request's few connections.
+    const waitMs = ISOLATES_REQUESTS ? IDLE_LOOK_MS : undefined;
+    const look = this.look(wasIdle ? 0 : healthRetryAfterMillis, waitMs);
     if (!this.#hasLooked || ISOLATES_REQUESTS) return look;
     if (wasIdle) {
       this.#idleLook = new Promise<void>((resolve) => {
@@ -61,14 +64,15 @@ export class Sites {
   }
 
   /** Asks both sites for their role, unless that was done in the last `ageMs`. Never rejects. */
-  look(ageMs: number): Promise<void> | undefined {
+  look(ageMs: number, waitMs?: number): Promise<void> | undefined {
     const { timers } = this.#settings;
-    if (ISOLATES_REQUESTS) this.#look = undefined;
+    if (this.#lookScope !== callScope()) this.#look = undefined;
     if (this.#look !== undefined || timers.now() - this.#lookedAtMs < ageMs) return this.#look;
     // One response speaks for its site, so a silent node holds nothing up. Its late response still counts.
     const asked = this.#sites.map((site) =>
-      Promise.any(site.urls.map((url) => this.#ask(site, url))),
+      Promise.any(site.urls.map((url) => this.#ask(site, url, waitMs))),
     );
+    this.#lookScope = callScope();
     this.#look = Promise.allSettled(asked).then(() => {
       [this.#look, this.#lookedAtMs, this.#hasLooked] = [undefined, timers.now(), true];
     });
@@ -78,8 +82,9 @@ export class Sites {
   async #ask(
     { urls, nodes }: { readonly urls: readonly string[]; readonly nodes: Nodes },
     url: string,
+    waitMs: number | undefined,
   ): Promise<void> {
-    const response = await this.#probes.request(url);
+    const response = await this.#probes.request(url, waitMs);
     const { raft } = JSON.parse(response?.text ?? '') as {
       raft: { link?: { role: string; generation: number } };
     };

@@ -30,5 +30,7 @@ function host(): string {
 
 function compress(bytes: Uint8Array): Uint8Array {
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
-  return zlib.zstdCompressSync(bytes, { params });
+  // Without this, Deno leaves the size out of the frame.
+  const options = { params, pledgedSrcSize: bytes.length };
+  return zlib.zstdCompressSync(bytes, options);
 }

@@ -2,6 +2,7 @@
 // not listen itself; otherwise it stops the workers and leaves the end to the application.
 
 import { messageOf } from '../errors.ts';
+import { hasDenoListener } from './deno-signals.ts';
 import type { Shutdown } from './platform.ts';
 import { DELAY_MS_MAX } from './time.ts';
 
@@ -16,10 +17,18 @@ const LAST_CLOSE_MS = 1000;
 const clients = new Set<Shutdown>();
 let firstSignalAtMs: number | undefined;
 
+/** The signals for which the application has called `Deno.addSignalListener`. */
+const heardByDeno = new Set<NodeJS.Signals>();
+
 /** Has a client shut down on a signal. Returns a function that undoes this. */
 export function onShutdown(client: Shutdown): () => void {
   // In front, because a listener that was added with once() is gone after it has run.
-  if (clients.size === 0) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  if (clients.size === 0) {
+    for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+    // Deno runs earlier listeners before ours, and they may remove themselves.
+    heardByDeno.clear();
+    noteDenoListeners();
+  }
   clients.add(client);
   return () => {
     if (!clients.delete(client) || clients.size > 0) return;
@@ -34,14 +43,23 @@ function onSignal(signal: NodeJS.Signals): void {
     return;
   }
   firstSignalAtMs = nowMs;
+  noteDenoListeners();
   if (!hasOtherListener(signal)) return void closeAndExit();
   for (const client of clients) void client.stopWorkers();
   const waitMs = Math.max(...[...clients].map((client) => client.closeTimeoutMs));
   setTimeout(() => void closeAndExit(LAST_CLOSE_MS), Math.min(waitMs, DELAY_MS_MAX)).unref();
 }
 
+function noteDenoListeners(): void {
+  for (const signal of SIGNALS) {
+    if (process.listenerCount(signal) === 1 && hasDenoListener(signal, onSignal))
+      heardByDeno.add(signal);
+  }
+}
+
 /** The package `signal-exit`, which many libraries load, also acts only when nobody else listens. */
 function hasOtherListener(signal: NodeJS.Signals): boolean {
+  if (heardByDeno.has(signal)) return true;
   const emitters = [
     Reflect.get(globalThis, Symbol.for('signal-exit: emitter')),
     Reflect.get(process, '__signal_exit_emitter__'),

@@ -23,6 +23,20 @@ const CALLS = {
     await queue.send(1);
     return (await queue.watch().next()).value;
   },
+  // The standby never responds. The result says of each probe to it whether it was ended.
+  async standby() {
+    const waits = [];
+    const standbyUrls = [1, 2, 3].map((it) => `http://silent-${it}.localhost`);
+    const own = new Queen({
+      url: 'http://a.localhost',
+      standbyUrls,
+      connectTimeoutMillis: 600_000,
+      fetch: (url, init) =>
+        url.includes('silent') ? new Promise(() => waits.push(init.signal)) : fetch(url, init),
+    });
+    await Promise.all(['x', 'y', 'z'].map((it) => own.kv.get('standby', it)));
+    return waits.map(({ aborted }) => aborted);
+  },
   // Its request ends while the push is in flight.
   forget: (queue) => void queue.partition('shared').send(1),
 };

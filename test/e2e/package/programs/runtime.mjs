@@ -22,6 +22,10 @@ for (let round = 0; round < 3; round += 1) {
   await queen.ack(message);
 }
 
+const packed = new Queen({ url, binaryPush: true, pushCompression: true, handleSignals: false });
+assert.equal((await packed.queue(`${name}-packed`).send('x'.repeat(5000))).status, 'queued');
+await packed.close();
+
 const target = { queue: name, partition: 'Default', offset: 2 };
 for (const events of [watch(url, target), queue().partition('Default').watch({ offset: 2 })]) {
   assert.equal((await events.next()).value.payload, 2);
