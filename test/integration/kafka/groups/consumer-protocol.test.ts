@@ -20,6 +20,7 @@ test('a partition moves after its owner has given it up, and the others stay', (
   a.hear();
   a.hear();
   expect([settle(b), b.send().isWaiting]).toEqual([[[]], true]);
+  expect(group.describe().members[0].consumer.assigned[0].lanes).toEqual([0, 1, 2, 3]);
   expect([a.told[0].lanes, a.commit(5), group.describe().state]).toEqual([
     [0, 1],
     'NONE',

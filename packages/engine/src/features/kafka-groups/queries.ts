@@ -128,7 +128,9 @@ function consumerViewOf(
 ): Pick<KafkaMemberView, 'metadata' | 'assignment' | 'consumer'> {
   const { topics = [], names = topics, pattern, rackId } = group.subscription(member);
   const row = group.ownership(member);
-  const [assigned, target] = [byTopic(group.state, row.assigned), byTopic(group.state, row.target)];
+  // A member may still be reading what it has been told to give up.
+  const held = [...row.assigned, ...row.revoking].sort((a, b) => a - b);
+  const [assigned, target] = [byTopic(group.state, held), byTopic(group.state, row.target)];
   return {
     metadata: classicBytes(topics.map((name) => ({ name }))),
     assignment: classicBytes(assigned),

@@ -117,9 +117,4 @@ export const ACCEPTED: readonly Accepted[] = [
     ours: /^2[25]$/,
   },
   { why: 'older tools see a consumer group', where: /^DescribeGroups: consumer group:/ },
-  {
-    why: 'a leave assigns at once',
-    where: /^ConsumerGroupDescribe: empty: .*assignmentEpoch$/,
-    ours: /^4$/,
-  },
 ];
