@@ -11,6 +11,7 @@ import { eventually } from '../support/eventually.ts';
 import type { HttpClient } from '../support/http-client.ts';
 import { buildRelease } from './build-release.ts';
 import { send, write } from './frozen/contents.ts';
+import { withCurrentSizes } from './frozen/corrections.ts';
 import { clockAt, Deployment, SIZES } from './frozen/deployment.ts';
 import type { Recording } from './frozen/freeze.ts';
 import { expectResponses, readRecording } from './frozen/recording.ts';
@@ -64,7 +65,7 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
         await untilCopied(standby, source);
         await expectResponses(
           client,
-          reads.filter((read) => !needsPromotion(read)),
+          withCurrentSizes(commit, reads).filter((read) => !needsPromotion(read)),
         );
 
         await source.kill();

@@ -1,5 +1,6 @@
 // Release 0.4.0 counts a cancelled job as pending. From cluster version 6 on, the job's group moves past it.
-// That is the only change that an upgrade may make to the recorded responses.
+// Release 0.5.0 has larger indexes of jobs, which count as a tenant's KV bytes.
+// Those are the only changes that an upgrade may make to the recorded responses.
 
 import { expect } from 'vitest';
 import type { HttpClient } from '../../support/http-client.ts';
@@ -11,6 +12,18 @@ import { expectResponses } from './recording.ts';
 /** What the tenant is charged for the mark on the group's new cursor. */
 const PROVISIONAL_ROW_BYTES = 38;
 
+/** The indexes of jobs: what one row takes in 0.5.0 and now, and the rows that the jobs of one namespace have. */
+const JOB_INDEXES = {
+  byState: { before: 28, now: 16, rows: 65 },
+  byEntity: { before: 35, now: 24, rows: 63 },
+  byPlace: { before: 36, now: 32, rows: 44 },
+  withheld: { before: 29, now: 16, rows: 11 },
+  dormant: { before: 42, now: 32, rows: 3 },
+  // An open job's key is now listed twice: for its partition, and for its submitter.
+  byKey: { before: 42, now: 2 * 32, rows: 6 },
+};
+
+const QUEUES = '/api/v1/resources/queues';
 const POSITIONS = '/api/v1/consumer-groups/positions';
 
 /** Like `expectResponses`, for a node that raises the cluster version. */
@@ -19,12 +32,30 @@ export async function expectUpgraded(
   release: string,
   recorded: readonly Read[],
 ): Promise<void> {
-  if (clusterVersionOf(release) !== 5) return expectResponses(client, recorded);
-  const reads = structuredClone(recorded);
+  const reads = withCurrentSizes(release, recorded);
+  if (clusterVersionOf(release) !== 5) return expectResponses(client, reads);
   for (const read of reads) passCancelledJobs(read);
   for (const read of reads.filter(isOfJobPositions))
     await expect.poll(() => send(client, read)).toMatchObject(read.response as object);
   await expectResponses(client, reads);
+}
+
+/** A copy of the reads, with the sizes that this build gives at any cluster version. */
+export function withCurrentSizes(release: string, recorded: readonly Read[]): readonly Read[] {
+  const reads = structuredClone(recorded);
+  if (clusterVersionOf(release) === 6) for (const read of reads) shrinkJobIndexes(read);
+  return reads;
+}
+
+function shrinkJobIndexes({ path, response }) {
+  if (path !== QUEUES) return;
+  const count = (ending: string) =>
+    response.queues.filter(({ name }) => name.endsWith(ending)).length;
+  for (const { before, now, rows } of Object.values(JOB_INDEXES))
+    response.kvBytes -= count('.tasks') * rows * (before - now);
+  // Only one namespace has the completed job whose result was lost.
+  for (const { before, now } of [JOB_INDEXES.byState, JOB_INDEXES.byEntity])
+    response.kvBytes -= count('.lost') * (before - now);
 }
 
 function passCancelledJobs(read) {
@@ -32,7 +63,7 @@ function passCancelledJobs(read) {
   const cursor = { partition: 'cancelled' };
   // The cursor of the failed job is in the same state, and comes next.
   const withCursor = (it) => (it.partition === 'failed' ? [{ ...it, ...cursor }, it] : it);
-  if (path === '/api/v1/resources/queues') {
+  if (path === QUEUES) {
     for (const { messages } of response.queues.filter(({ name }) => name.endsWith('.reports'))) {
       completeOne(messages);
       response.kvBytes += PROVISIONAL_ROW_BYTES;
