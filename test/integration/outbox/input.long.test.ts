@@ -184,6 +184,10 @@ test('sslmode means what it means to psql', async () => {
     'sslmode=verify-full': [false, false],
     'sslmode=require&sslaccept=strict': [false, false],
     [`sslmode=require&sslcert=${root}`]: [false, true],
+    // Release 0.5.0 has checked the name with these, and has never gone without TLS.
+    [`sslmode=require&sslrootcert=${root}`]: [false, false],
+    [`sslmode=prefer&sslrootcert=${otherRoot}`]: [false, false],
+    [`sslmode=require&sslrootcert=${root}&uselibpqcompat=true`]: [false, true],
     'ssl=true': [false, false],
     'sslmode=requir': [false, false],
   };
@@ -191,4 +195,7 @@ test('sslmode means what it means to psql', async () => {
   for (const query of Object.keys(expected))
     results[query] = [await works(`${plain}?${query}`), await works(`${secure}?${query}`)];
   expect(results).toEqual(expected);
+  await expect(outbox.status(`${secure}?sslmode=require&sslrootcert=${root}`)).rejects.toThrow(
+    /altnames.*uselibpqcompat=true/s,
+  );
 });

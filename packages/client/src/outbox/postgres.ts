@@ -12,6 +12,7 @@ const DEFAULTS = {
 };
 
 const NO_TLS = /does not support SSL/;
+const BAD_CERTIFICATE = /certificate/;
 
 /** What the outbox uses of a `pg.Client`. */
 export interface PostgresClient {
@@ -99,7 +100,9 @@ async function open(config: object, defaults: object): Promise<PostgresClient> {
     await client.connect();
   } catch (error) {
     void client.end();
-    throw error;
+    const [{ tlsHint }, message] = [config as { tlsHint?: string }, messageOf(error)];
+    const isOfTls = NO_TLS.test(message) || BAD_CERTIFICATE.test(message);
+    throw tlsHint && isOfTls ? new Error(`${message}; ${tlsHint}`, { cause: error }) : error;
   }
   return client;
 }

@@ -15,9 +15,21 @@ const SSL_MODES = [
 ];
 
 /** With any of these in a URL, `pg` would replace the TLS options that it is given. */
-const TLS_PARAMETERS = ['sslmode', 'sslrootcert', 'sslcert', 'sslkey', 'sslnegotiation'];
+const TLS_PARAMETERS = ['sslmode', 'sslrootcert', 'sslcert', 'sslkey', 'sslnegotiation', 'ssl'];
 
-/** Options of a `pg.Client`: for each host, those to try in order. */
+/** The modes that `pg` reads as `verify-full`, and so did release 0.5.0. */
+const WEAK_MODES = ['allow', 'prefer', 'require'];
+
+const LOOPBACK_HOST = /^(localhost|127(\.\d+){3}|::1)$/i;
+
+/** No public authority issues a certificate for these names and addresses. */
+const PRIVATE_HOST =
+  /^([^.:]+|.*\.(local|localhost|internal|svc)|(10\.\d+|192\.168|172\.(1[6-9]|2\d|3[01]))\.\d+\.\d+|f[cd][\da-f]{2}:.*)$/i;
+
+const STRICT_HINT =
+  "this sslmode checks the certificate for this host: name its authority with sslrootcert, or add uselibpqcompat=true for psql's weaker checks";
+
+/** Options of a `pg.Client`: for each host, those to try in order. `tlsHint` explains a failure of TLS. */
 export type Candidates = readonly (readonly object[])[];
 
 /** Prisma's `schema`, and whether its `pgbouncer=true` names a pooler. */
@@ -40,7 +52,9 @@ export async function candidatesOf(url: string): Promise<Candidates> {
   const hosts = hostsOf(authority, query);
   if (hosts.length > 1 && /standby|read-only/.test(query.get('target_session_attrs') ?? ''))
     throw invalidArgument('the outbox needs the primary: remove target_session_attrs from the URL');
-  const tlsChoices = await tlsChoicesOf(query);
+  const tlsChoices = await tlsChoicesOf(query, false);
+  const strictHosts = hosts.map(([host]) => host).filter((host) => staysVerified(host, query));
+  const strictChoices = strictHosts.length === 0 ? [] : await tlsChoicesOf(query, true);
   const seconds = Number(query.get('connect_timeout'));
   const common = {
     ...(seconds > 0 && { connectionTimeoutMillis: seconds * 1000 }),
@@ -52,8 +66,10 @@ export async function candidatesOf(url: string): Promise<Candidates> {
     query.set('host', host);
     query.set('port', port);
     const connectionString = `${start}${name}?${query.toString()}`;
-    const choices = host.startsWith('/') ? [false] : tlsChoices;
-    return choices.map((ssl) => ({ ...common, connectionString, ssl }));
+    const isStrict = strictHosts.includes(host);
+    const choices = host.startsWith('/') ? [false] : isStrict ? strictChoices : tlsChoices;
+    const tlsHint = isStrict ? STRICT_HINT : undefined;
+    return choices.map((ssl) => ({ ...common, connectionString, ssl, tlsHint }));
   });
 }
 
@@ -67,14 +83,34 @@ function hostsOf(authority: string, query: URLSearchParams): (readonly [string, 
   return hosts.map((host, i) => [host, ports[i] ?? ports[0]!]);
 }
 
-/** The values of the option `ssl`, in the order in which to try them. */
-async function tlsChoicesOf(query: URLSearchParams): Promise<readonly (object | false)[]> {
+/** Whether release 0.5.0 may have made verified connections with a URL for which `psql` checks less. They must not get weaker. */
+function staysVerified(host: string, query: URLSearchParams): boolean {
+  const [env, execArgv] = [globalThis.process?.env ?? {}, globalThis.process?.execArgv ?? []];
+  const impliesTls = ['sslrootcert', 'sslcert', 'sslkey', 'sslnegotiation'].some((it) =>
+    query.has(it),
+  );
+  const mode =
+    query.get('sslmode') ?? (query.has('ssl') ? '' : impliesTls ? 'require' : env['PGSSLMODE']);
+  if (query.get('uselibpqcompat') === 'true' || !WEAK_MODES.includes(mode ?? '')) return false;
+  if (query.has('sslrootcert')) return true;
+  const name = host || env['PGHOST'] || 'localhost';
+  const hasOwnRoots =
+    Boolean(env['NODE_EXTRA_CA_CERTS'] || env['NODE_USE_SYSTEM_CA']) ||
+    /--use-(system|openssl)-ca/.test([env['NODE_OPTIONS'], ...execArgv].join());
+  return !LOOPBACK_HOST.test(name) && (hasOwnRoots || !PRIVATE_HOST.test(name));
+}
+
+/** The values of the option `ssl`, in the order in which to try them. `isStrict` makes any mode `verify-full`. */
+async function tlsChoicesOf(
+  query: URLSearchParams,
+  isStrict: boolean,
+): Promise<readonly (object | false)[]> {
   const setting = (name: string): string | undefined =>
     query.get(name) || globalThis.process?.env[`PG${name.toUpperCase()}`] || undefined;
   const [key, certificate] = [setting('sslkey'), setting('sslcert')];
   // Prisma's `sslcert` is the server's, and its client certificate is `sslidentity`.
   const root = setting('sslrootcert') ?? (key === undefined ? certificate : undefined);
-  const isVerified = root === 'system' || query.get('sslaccept') === 'strict';
+  const isVerified = isStrict || root === 'system' || query.get('sslaccept') === 'strict';
   const ofSsl = query.get('ssl') ?? undefined;
   const mode =
     query.get('sslmode') ??
@@ -82,10 +118,9 @@ async function tlsChoicesOf(query: URLSearchParams): Promise<readonly (object | 
       (ofSsl === 'no-verify' ? ofSsl : /^(0|false)$/.test(ofSsl) ? 'disable' : 'verify-full')) ??
     setting('sslmode') ??
     (isVerified || root !== undefined ? 'verify-full' : 'prefer');
-  query.delete('ssl');
   if (!SSL_MODES.includes(mode))
     throw invalidArgument(`sslmode must be one of ${SSL_MODES.join(', ')}`);
-  if (mode === 'disable') return [false];
+  if (mode === 'disable' && !isStrict) return [false];
   const tls = {
     ca: await readFile(root === 'system' ? undefined : root),
     key: await readFile(key),
