@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { signedToken } from '../../support/signed-token.ts';
-import { callsOf, start } from './over-http.ts';
+import { callsOf, itemOf, start } from './over-http.ts';
 
 const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` });
@@ -112,4 +112,53 @@ test('a transaction whose push has the transaction id of its job stores nothing'
   const jobs = ['b', 'a'].map((id) => ({ id, queue: 'q', payload: 1 }));
   const response = await post('/transaction', { operations: [{ type: 'push', items }], jobs });
   expect([response.status, await pop(), (await job('b')).status]).toEqual([400, [], 404]);
+});
+
+test.each(['/jobs', '/transaction'])(
+  'with missingDependency, %s fails a job in the same way for an unknown and a hidden dependency',
+  async (path) => {
+    const { server, as } = await secured();
+    await server.submit({ id: 'done', partition: 'bob/1' });
+    await server.ack((await server.pop())[0], { result: 'secret' });
+    await server.submit({ id: 'open', partition: 'bob/1' });
+    const eve = await as('eve');
+    const seen: string[] = [];
+    for (const other of ['none', 'done', 'open']) {
+      const id = `after-${other}`;
+      const job = { id, partition: 'eve/1', dependsOn: [other], missingDependency: 'fail' };
+      expect((await eve.post(path, { jobs: [itemOf(job)] })).text).toContain('"created":true');
+      const { state, error } = await eve.job(id);
+      const results = await eve.get(`/jobs/${id}/results`);
+      seen.push(`${state}: ${error}; ${results.code}`.replace(other, 'X'));
+    }
+    const failure = 'failed: its dependency X has no record any more; job_not_found';
+    expect(seen).toEqual([failure, failure, failure]);
+  },
+);
+
+test('missingDependency spares the dependants of a refused item, and takes only its two values', async () => {
+  const { submit } = await start();
+  const { jobs } = await submit(
+    { id: 'a', dependsOn: ['none'], missingDependency: 'refuse' },
+    { id: 'b', dependsOn: ['a'], missingDependency: 'fail' },
+  );
+  expect(jobs).toMatchObject([{ code: 'job_not_found' }, { code: 'job_not_found' }]);
+  expect(await submit({ missingDependency: true })).toMatchObject({ status: 400 });
+});
+
+test.each(['/jobs', '/transaction'])('%s refuses missingDependency at version 6', async (path) => {
+  const { post, job } = await start({}, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 });
+  const item = itemOf({ id: 'a', dependsOn: ['none'], missingDependency: 'fail' });
+  expect((await post(path, { jobs: [item] })).text).toContain('cluster_version');
+  expect((await job('a')).status).toBe(404);
+});
+
+test("a job does not get a subject's job as the dependency whose id was refused", async () => {
+  const { server, as } = await secured();
+  await (await as('eve')).submit({ id: 'report', partition: 'eve/1' });
+  const { jobs } = await server.submit(
+    { id: 'report', partition: 'bob/1' },
+    { id: 'mail', partition: 'bob/1', dependsOn: ['report'] },
+  );
+  expect(jobs).toMatchObject([{ code: 'bad_request' }, { code: 'job_not_found' }]);
 });

@@ -115,31 +115,25 @@ test('a job does not overtake its dependency', async () => {
   expect([(await queen.job(second.id).status()).waitingFor, errors]).toEqual(['dependencies', []]);
 });
 
-test('a broker that can is asked to fail a job whose dependency is gone, unless that is still in the table', async () => {
-  const { relay, pool, connect, broker, requests } = await startOutbox(postgres);
-  const fetch = broker.fetch.bind(broker);
-  vi.spyOn(broker, 'fetch').mockImplementation((url, init) =>
-    (url as string).endsWith('/capabilities')
-      ? Promise.resolve(Response.json({ capabilities: ['jobs', 'missingDependencies'] }))
-      : fetch(url, init),
-  );
+test('a job whose dependency is gone fails and lets its partition go on, unless that is still in the table', async () => {
+  const { relay, pool, connect, queen } = await startOutbox(postgres);
   const client = await connect();
   const refused = await outbox.submit(client, 'q', 0);
   await pool.query(
     `UPDATE queen_outbox SET is_held = true, error = 'refused', retry_at = 'infinity'`,
   );
-  await outbox.submit(client, [
+  const [waits, fails, later] = await outbox.submit(client, [
     { queue: 'waits', payload: 0, dependsOn: [refused] },
     { queue: 'fails', payload: 0, dependsOn: ['expired'] },
+    { queue: 'fails', payload: 1 },
   ]);
   await relay();
-  const jobIn = (queue: string) =>
-    requests.flatMap((it) => JSON.parse(it).jobs ?? []).findLast((it) => it.queue === queue);
-  await eventually('both jobs', () => jobIn('waits') && jobIn('fails'));
-  expect([jobIn('waits').missingDependency, jobIn('fails').missingDependency]).toEqual([
-    undefined,
-    'fail',
-  ]);
+  await outbox.sent(pool, later!.id, { timeout: '10s' });
+  expect(await queen.job(fails!.id).status()).toMatchObject({
+    state: 'failed',
+    error: expect.stringContaining('expired'),
+  });
+  await expect(queen.job(waits!.id).status()).rejects.toMatchObject({ code: 'job_not_found' });
 });
 
 test('only the relay that sends listens, and the others write nothing', async () => {

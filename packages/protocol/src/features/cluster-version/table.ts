@@ -83,6 +83,7 @@ export const SINCE_VERSION = {
   sharedTerms: 7,
   parkedTimers: 7,
   assignmentEpochs: 7,
+  missingDependencies: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

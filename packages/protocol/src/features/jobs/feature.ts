@@ -24,6 +24,8 @@ export interface JobItem {
   readonly key: string | undefined;
   readonly delayUs: number;
   readonly dependsOn: readonly string[];
+  /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
+  readonly missingDependency?: 'fail';
   readonly ttlSeconds: number;
   readonly keepSeconds: number;
   /** In their stored form; empty without any. */
@@ -61,7 +63,10 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: ({ items }) => SINCE_VERSION[items.some(isLargeHeld) ? 'compactJobs' : 'jobs'],
+  clusterVersion: ({ items }) =>
+    items.some((it) => it.missingDependency !== undefined)
+      ? SINCE_VERSION.missingDependencies
+      : SINCE_VERSION[items.some(isLargeHeld) ? 'compactJobs' : 'jobs'],
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, 0),

@@ -37,6 +37,7 @@ const FIELDS = new FieldNames([
   'key',
   'delayMs',
   'dependsOn',
+  'missingDependency',
   'ttlSeconds',
   'keepSeconds',
 ]);
@@ -128,6 +129,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     key: keyIn(sent, 'key'),
     delayUs,
     dependsOn,
+    ...missingDependencyIn(sent),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? 7 * DAY_SECONDS,
     keepSeconds: secondsIn(sent, 'keepSeconds') ?? DAY_SECONDS,
     headers: headersIn(sent, context, dependsOn.length),
@@ -181,6 +183,14 @@ function dependenciesIn(sent: Sent): string[] {
   throw bad(
     `dependsOn must be an array of at most ${JOB_LIMITS.dependencies} job ids, each of ${ID_FORM}`,
   );
+}
+
+/** The default adds no field, because members of release 0.5.0 get the command too. */
+function missingDependencyIn(sent: Sent): Pick<JobItem, 'missingDependency'> | undefined {
+  const choice = sent.get('missingDependency') ?? 'refuse';
+  if (choice === 'refuse') return undefined;
+  if (choice === 'fail') return { missingDependency: choice };
+  throw bad('missingDependency must be "refuse" or "fail"');
 }
 
 function headersIn(

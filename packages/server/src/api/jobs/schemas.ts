@@ -37,6 +37,10 @@ export const JobSubmission = z.object({
     .max(JOB_LIMITS.dependencies)
     .nullish()
     .describe('Jobs that must complete first.'),
+  missingDependency: z
+    .enum(['refuse', 'fail'])
+    .nullish()
+    .describe('With `fail`, an unknown dependency creates the job as failed. Default: `refuse`.'),
   ttlSeconds: z
     .int()
     .min(1)

@@ -20,12 +20,20 @@ const NO_VALUE = new Uint8Array(0);
 /** A dependency. Its serial tells it from a later job with the same id. */
 type Dependency = readonly [id: string, serial: number];
 
-/** Links a new job to its dependencies. Returns it with its blockers, or failed. */
-export function withDependencies(context: PlanContext, job: Job, ids: readonly string[]): Job {
+/**
+ * Links a new job to its dependencies. Returns it with its blockers, or failed.
+ * @param missing the ids that its submitter may not see. They count as gone.
+ */
+export function withDependencies(
+  context: PlanContext,
+  job: Job,
+  ids: readonly string[],
+  missing?: ReadonlySet<string>,
+): Job {
   const jobs = context.state.feature(Jobs);
   const { tenant, serial } = job;
   const flags = job.flags | JOB_FLAG.DEPENDENT;
-  const list = ids.map((id): Dependency => [id, jobs.serialOf(tenant, id)]);
+  const list = ids.map((id): Dependency => [id, missing?.has(id) ? 0 : jobs.serialOf(tenant, id)]);
   const stored = storeData(context, serial, encodeUtf8(JSON.stringify(list)));
   setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial), stored);
   const failed = list.find(([, other]) => hasFailed(jobs, other));

@@ -61,6 +61,7 @@ export function prepareJobs(
   for (const [position, item] of command.items.entries()) {
     const refusal = admission.add(position, item, ids[position]!);
     if (refusal === undefined) continue;
+    admission.refusedIds.add(ids[position]!);
     const { code, message } = refusal;
     if (isAtomic || code === 'encryption_required')
       return { kind: 'refused', code, message: `jobs[${position}]: ${message}` };
@@ -76,7 +77,7 @@ export function prepareJobs(
       cost: { bytes: bytes + growthBytes, work },
       partitions: [...partitions.values()],
       commit() {
-        const submission = new Submission(context, command, admission.submitter);
+        const submission = new Submission(context, command, admission);
         const mayExist = isAtomic || new Set(ids).size < ids.length;
         const skipped = new Set(refused.map(({ position }) => position));
         for (const [position, id] of ids.entries())
@@ -99,6 +100,9 @@ class Admission {
   readonly partitions = new Map<string, PartitionAddress>();
   /** By position. */
   readonly found = new Map<number, Found>();
+  /** By position: the dependencies that do not exist for the caller, of the jobs that fail for that. */
+  readonly missing = new Map<number, ReadonlySet<string>>();
+  readonly refusedIds = new Set<string>();
   readonly submitter: Submitter;
   /** What the new jobs keep in the log. */
   #loggedBytes = 0;
@@ -150,13 +154,14 @@ class Admission {
       const checksId = this.#transaction !== undefined || item.delayUs + item.dependsOn.length > 0;
       const refusal =
         (checksId ? refuseRememberedId(this.#context, item, id) : undefined) ??
-        this.#refuseWait(item) ??
+        this.#refuseWait(position, item) ??
         this.#refuseQueue(item, queue) ??
         this.#reserve(item, queue);
       if (refusal !== undefined) return refusal;
       this.#count(item, id, queue);
     }
     this.#ids.add(id);
+    this.refusedIds.delete(id);
     return undefined;
   }
 
@@ -209,14 +214,21 @@ class Admission {
     return [...parts, { holder: undefined, bytes: this.#aliasBytes }];
   }
 
-  /** Whether an earlier item has this id, or the caller may see such a job. */
+  /** Whether an earlier item has this id, or the caller may see such a job. That of a refused item is another's. */
   #knows(id: string): boolean {
+    if (this.refusedIds.has(id)) return false;
     if (!this.#ids.has(id) && plannedJob(this.#context, id) !== undefined) this.#ids.add(id);
     return this.#ids.has(id);
   }
 
-  #refuseWait({ dependsOn, delayUs }: JobItem): ItemError | undefined {
-    const unknown = dependsOn.find((id) => !this.#knows(id));
+  #refuseWait(
+    position: number,
+    { dependsOn, delayUs, missingDependency }: JobItem,
+  ): ItemError | undefined {
+    const missing = dependsOn.filter((id) => !this.#knows(id));
+    if (missing.length > 0) this.missing.set(position, new Set(missing));
+    // The caller may send a refused item again, so its dependants must not fail.
+    const unknown = missing.find((id) => missingDependency !== 'fail' || this.refusedIds.has(id));
     if (unknown === undefined)
       return delayUs === 0 ? undefined : refuseBeyondHorizon(this.#context, delayUs);
     const { code, message } = jobNotFound(unknown);

@@ -23,6 +23,12 @@ export interface Found {
   readonly isByKey: boolean;
 }
 
+/** What the admission has found out about the caller. */
+interface Admitted {
+  readonly submitter: Submitter;
+  readonly missing: ReadonlyMap<number, ReadonlySet<string>>;
+}
+
 /** A new job with its item. */
 interface Entering {
   readonly position: number;
@@ -38,6 +44,7 @@ export class Submission {
   readonly #command: JobsCommand;
   readonly #jobs: Jobs;
   readonly #submitter: Submitter;
+  readonly #missing: Admitted['missing'];
   readonly #catchUp: CatchUp;
   #ready: Entering[] = [];
   /** The ids, keys and transaction ids of `#ready`. An item that names one must find it stored. */
@@ -46,11 +53,12 @@ export class Submission {
   readonly #substitutes = new Map<string, string>();
   #serial: number;
 
-  constructor(context: PlanContext, command: JobsCommand, submitter: Submitter) {
+  constructor(context: PlanContext, command: JobsCommand, { submitter, missing }: Admitted) {
     this.#context = context;
     this.#command = command;
     this.#jobs = context.state.feature(Jobs);
     this.#submitter = submitter;
+    this.#missing = missing;
     this.#catchUp = new CatchUp(context);
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
@@ -90,6 +98,7 @@ export class Submission {
         context,
         job,
         item.dependsOn.map((it) => this.#substitutes.get(it) ?? it),
+        this.#missing.get(position),
       );
     context.quotas.chargeMessages(context, 1);
     if (job.state === 'failed') this.#store(item, job, {});
