@@ -38,6 +38,11 @@ const RETRY_MS = 1000;
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
 export const CANCELLED = Symbol('cancelled');
 
+interface ResultPage {
+  readonly results: readonly unknown[];
+  readonly next?: number;
+}
+
 /** What an attempt needs of its worker. */
 export interface AttemptHost extends AckHost {
   readonly claims: Claims;
@@ -164,14 +169,21 @@ export class Attempt {
     if (this.#isCancelled || headers?.[DEPENDENCIES_HEADER] === undefined) return;
     // Once another group has ended the job, its message has no mark. Only the broker can have written these headers.
     if (isPlain ? headers[LINK_HEADER] === undefined : await this.#isJob())
-      await this.#loadResults(isPlain);
+      await this.#loadResults(isPlain, hasMarks);
   }
 
-  async #loadResults(isPlain: boolean): Promise<void> {
+  /** A broker that marks jobs also has pages of results. */
+  async #loadResults(isPlain: boolean, hasPages: boolean): Promise<void> {
     const { jobRoutes } = this.#host;
     try {
       const path = api`/jobs/${this.#id}/results`;
-      this.#context.results = (await jobRoutes.send<{ results: unknown[] }>(path)).results;
+      const results: unknown[] = [];
+      for (let next: number | undefined = 0; next !== undefined;) {
+        const page: ResultPage = await jobRoutes.send(hasPages ? `${path}?from=${next}` : path);
+        results.push(...page.results);
+        ({ next } = page);
+      }
+      this.#context.results = results;
     } catch (error) {
       // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
       const isGone = (error as QueenError).code === 'job_not_found';

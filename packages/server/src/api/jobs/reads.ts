@@ -142,7 +142,15 @@ function requireReadGrant(
 /** `GET /jobs/:id/results`. */
 export async function showResults(edge: Edge, exchange: Exchange): Promise<Response> {
   const id = jobIdOf(exchange);
-  const jobs = await readState(edge, (view) => readDependencies(view, id), 'leader');
+  const sent = queryOf(exchange).text('from');
+  if (sent !== undefined && !/^\d{1,4}$/.test(sent))
+    throw new QueryError('query parameter from must be 0, or the "next" of the previous page');
+  const from = sent === undefined ? undefined : Number(sent);
+  const { jobs, next } = await readState(
+    edge,
+    (view) => readDependencies(view, id, from),
+    'leader',
+  );
   function* pieces(): Generator<string | Uint8Array> {
     yield '{"results":[';
     for (const [i, job] of jobs.entries()) {
@@ -150,7 +158,7 @@ export async function showResults(edge: Edge, exchange: Exchange): Promise<Respo
       if (i > 0) yield ',';
       yield result === undefined ? 'null' : partOf(result);
     }
-    yield ']}';
+    yield next === undefined ? ']}' : `],"next":${next}}`;
   }
   return pacedJson(edge.clock, pieces());
 }

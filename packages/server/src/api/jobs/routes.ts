@@ -227,14 +227,23 @@ const ROUTES: readonly RouteRecord[] = [
     path: `${ONE}/results`,
     id: 'getJobResults',
     summary: 'Reads the results of the jobs that a job depends on.',
+    query: [
+      {
+        name: 'from',
+        description:
+          'Asks for a page of about 4 MiB, from this position on. Without it, the results may total 64 MiB.',
+        schema: { type: 'integer' },
+      },
+    ],
     responses: {
       200: {
         description: 'In the order of `dependsOn`, with null where there is none.',
         schema: JobResults,
         example: { results: [RESULT] },
       },
+      400: BAD_QUERY,
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby'],
+    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby', 'too_large'],
     handler: (edge) => (exchange) => showResults(edge, exchange),
   },
   {

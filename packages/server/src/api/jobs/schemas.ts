@@ -151,7 +151,10 @@ export const RemovedJobs = z.object({
   kept: Count.describe('The records that match, but that a dependent job or a worker still needs.'),
 });
 
-export const JobResults = z.object({ results: z.array(z.unknown()) });
+export const JobResults = z.object({
+  results: z.array(z.unknown()),
+  next: Count.optional().describe('The `from` of the next page; absent on the last.'),
+});
 
 /** The schemas by their names in the OpenAPI document. */
 export const SCHEMAS: NamedSchemas = {

@@ -15,7 +15,7 @@ import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
 import { dependenciesOf } from '../dependencies/links.ts';
-import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
+import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
 import { heldMessage } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
@@ -36,6 +36,9 @@ export const JOB_READ_UNITS = 48;
 
 /** A response takes no more jobs once their data has this size. */
 export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
+
+/** The most results of dependencies that a response without pages has. Those of release 0.5.0 were smaller. */
+const UNPAGED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A job as a response shows it. */
 export interface JobView {
@@ -167,23 +170,40 @@ function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefin
 }
 
 /**
- * Reads the dependencies of a job. Its submitter could see them, and
- * has passed their results on to whoever sees the job. Throws `job_not_found`.
+ * Reads the dependencies of a job with their results: all, or a page from a position on. Its submitter could see them,
+ * and has passed their results on to whoever sees the job. Throws `job_not_found` or `too_large`.
  */
-export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
-  const found: Job[] = [];
-  for (const [other, serial] of dependenciesOf(view.state, requireJob(view, id)) ?? []) {
-    const job = jobsOfView(view).get(serial);
+export function* readDependencies(
+  view: EngineView,
+  id: string,
+  from: number | undefined,
+): Read<{ readonly jobs: Job[]; readonly next: number | undefined }> {
+  const list = dependenciesOf(view.state, requireJob(view, id))?.slice(from) ?? [];
+  const get = (serial: number): Job | undefined => jobsOfView(view).get(serial);
+  if (from === undefined) {
+    view.charge(list.length * JOB_READ_UNITS);
+    if (list.reduce((sum, [, it]) => sum + sizeOfData(get(it)?.result), 0) > UNPAGED_BYTES_MAX)
+      throw new BrokerError(
+        'too_large',
+        `the results of the job's dependencies total over ${UNPAGED_BYTES_MAX} bytes: read them in pages with "from", or upgrade the SDK`,
+      );
+  }
+  const jobs: Job[] = [];
+  let bytes = 0;
+  for (const [other, serial] of list) {
+    if (from !== undefined && bytes >= JOB_PAGE_BYTES) return { jobs, next: from + jobs.length };
+    const job = get(serial);
     if (job === undefined || job.state === 'erased' || isResultLost(job))
       throw new BrokerError(
         'job_not_found',
         `the result of dependency ${other} was lost, erased or deleted, or has expired`,
       );
+    bytes += dataBytes(job);
     view.keep(dataBytes(job));
-    found.push(withLoadedData(view.state, job));
+    jobs.push(withLoadedData(view.state, job));
     if (view.spend(JOB_READ_UNITS + (loggedBytes(job) && BLOCK_READ_UNITS))) yield;
   }
-  return found;
+  return { jobs, next: undefined };
 }
 
 /** The tallies that cover the caller's jobs, or those of one queue. */
