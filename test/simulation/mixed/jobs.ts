@@ -130,8 +130,8 @@ export class MixedJobs {
         dependsOn: recent.filter(() => dice.chance(subject ? 0.03 : 0.1)),
         delayMs: dice.pick([0, 0, 0, 300]),
       };
-      const mayFail = this.#isCompact && dice.chance(0.1);
-      if (mayFail && dice.chance(0.5)) asked.dependsOn.push('unknown');
+      // A dependency may be hidden from a subject, or be removed before the submit arrives.
+      const mayFail = this.#isCompact && asked.delayMs > 0 && asked.dependsOn.length > 0;
       this.#sent.set(item.id, { ...asked, partition: item.partition!, subject });
       const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, '']);
       const [key, transactionId] = ['k', 't'].map((it) =>
