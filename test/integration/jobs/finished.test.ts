@@ -152,6 +152,33 @@ test.each(['ordered', 'pop'])('a forced cancellation ends the lease: %s', async 
   expect((await node.pop()).map(({ data }) => data)).toEqual(['b']);
 });
 
+test.each([false, true])(
+  'a forced cancellation spares a lease that began without its job, also as a repeat: %s',
+  async (isRepeat) => {
+    const node = await start();
+    await node.submit('a', 'b', 'c');
+    if (isRepeat) await node.pop();
+    await node.post('/jobs/b/cancel?force=true');
+    const messages = await node.pop();
+    await node.post('/jobs/b/cancel?force=true');
+    await node.ack(messages[1]);
+    expect(await node.states('a b c')).toBe('completed cancelled completed');
+  },
+);
+
+test.each([{ id: 'a' }, { transactionId: 't' }])(
+  'a transaction cannot delete a record and get that job for %j',
+  async (name) => {
+    const node = await start({ dedupWindowSeconds: 0 });
+    await node.submit({ id: 'a', transactionId: 't' });
+    await node.ack((await node.pop())[0], { result: 1 });
+    const kv = [{ op: 'delete', ns: 'queen-jobs', key: 'a' }];
+    const jobs = [{ queue: 'q', payload: 0, ...name }];
+    expect((await node.post('/transaction', { kv, jobs })).code).toBe('bad_request');
+    expect(await node.states('a')).toBe('completed');
+  },
+);
+
 test('a dependent that ends while its dependencies stay open frees its links', async () => {
   const node = await start();
   const ids = Array.from({ length: 200 }, (_, i) => `j${i}`);

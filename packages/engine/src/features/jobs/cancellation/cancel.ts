@@ -26,15 +26,19 @@ export function cancelJob(
 /** Ends the leases that hold a cancelled job, so that its partition goes on without its worker. */
 export function endLeases(context: PlanContext, job: Job): void {
   for (const place of job.places)
-    for (const at of groupsAt(context.state, job, place)) endLease(context, at, place.offset);
+    for (const at of groupsAt(context.state, job, place)) endLease(context, job, at, place.offset);
 }
 
-function endLease(context: PlanContext, at: GroupAt, offset: number): void {
+function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): void {
   const { state } = context;
   const { cursors, handouts, partitions } = state;
   const cursorRow = cursors.find(at.row, at.group.number);
   if (cursorRow === 0) return;
-  if (isInLease(state, cursorRow, offset)) context.emit(released(readCursor(state, cursorRow)));
+  // A later lease only spans the job's offset. A conflated lease may start a microsecond after its delivery.
+  const holdsJob =
+    isInLease(state, cursorRow, offset) &&
+    cursors.deliveries.leasedUs.get(cursorRow) <= job.startedUs + 1;
+  if (holdsJob) context.emit(released(readCursor(state, cursorRow)));
   else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0) {
     const [partition, group] = [partitions.number.get(at.row), at.group.number];
     context.emit({

@@ -1,10 +1,10 @@
 // Decides which jobs of a submit can be stored, before the first effect.
 
 import { utf8Size } from '@queen-ts/base';
-import type { Refused, TransactionCommand } from '@queen-ts/protocol';
+import type { Command, Refused, TransactionCommand } from '@queen-ts/protocol';
 import { SEALING, shown } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
-import { mintedJobId } from '@queen-ts/protocol/internal';
+import { JOBS_NAMESPACE, mintedJobId } from '@queen-ts/protocol/internal';
 import { refusePaused } from '../../../messaging/push/paused.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { encryptionRequired, missingKey } from '../../../messaging/push/sealing.ts';
@@ -91,6 +91,15 @@ export function prepareJobs(
   );
 }
 
+/** The ids of the jobs whose records a transaction deletes through KV. */
+function deletedIdsOf(transaction: TransactionCommand | undefined): Set<string> {
+  const riders = (transaction?.riders ?? []) as readonly Command[];
+  const ops = riders.flatMap((it) => (it.kind === 'kv' ? it.ops : []));
+  return new Set(
+    ops.flatMap((it) => (it.op === 'delete' && it.ns === JOBS_NAMESPACE ? it.key : [])),
+  );
+}
+
 /** Sums up what the items need. */
 class Admission {
   growthBytes = 0;
@@ -109,6 +118,7 @@ class Admission {
   readonly #transaction: TransactionCommand | undefined;
   /** The transaction ids of jobs that the transaction's push has too. */
   readonly #pushedIds: ReadonlySet<string>;
+  readonly #deletedIds: ReadonlySet<string>;
   readonly #newQueues = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #context: PlanContext;
@@ -126,6 +136,7 @@ class Admission {
     this.submitter = new Submitter(context.scope);
     this.#transaction = transaction;
     this.#pushedIds = jobIdsOfPush(transaction?.push);
+    this.#deletedIds = deletedIdsOf(transaction);
     this.#context = context;
     this.#subBytes = utf8Size(producerSub ?? '');
   }
@@ -138,6 +149,10 @@ class Admission {
     const repeated = isTaken ? plannedJob(this.#context, id) : jobOfAlias(scope, item);
     if (isTaken && (repeated === undefined || !this.submitter.repeats(repeated, item)))
       return { code: 'bad_request', message: `the id ${shown(id)} is taken: choose another` };
+    if (repeated !== undefined && this.#deletedIds.has(repeated.id)) {
+      const message = `it repeats job ${shown(repeated.id)}, whose record this transaction deletes: delete that first`;
+      return { code: 'bad_request', message };
+    }
     const job = repeated ?? this.#lastingJobOfKey(item);
     if (job !== undefined) {
       this.found.set(position, { job, isByKey: job !== repeated });
