@@ -28,6 +28,7 @@ import { DELIVERY_NOTES } from './messaging/delivery-notes/feature.ts';
 import { FLOW_CONTROL } from './messaging/flow-control/feature.ts';
 import { PARTITION_PAUSES } from './messaging/flow-control/partition-pauses.ts';
 import { LANES } from './messaging/lanes/feature.ts';
+import { POOLS, PRIORITIES } from './messaging/pools/feature.ts';
 import { POSITIONS } from './messaging/positions/feature.ts';
 import { DIRECT_MESSAGES } from './messaging/push/direct-messages.ts';
 import { KEPT_OFFSETS } from './messaging/push/kept-offsets.ts';
@@ -70,4 +71,6 @@ export const FEATURES: readonly EngineFeature[] = [
   KEPT_OFFSETS,
   DIRECT_MESSAGES,
   JOBS,
+  POOLS,
+  PRIORITIES,
 ];

@@ -56,6 +56,7 @@ export const ERRORS = {
   kafka_group_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   schedule_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   job_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
+  pool_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   key_unknown: { status: 404, retryable: false, outcome: 'notApplied' },
   no_such_route: { status: 404, retryable: false, outcome: 'notApplied' },
   method_not_allowed: { status: 405, retryable: false, outcome: 'notApplied' },

@@ -11,6 +11,7 @@ import { KEYS } from './features/keys/feature.ts';
 import { KV } from './features/kv/feature.ts';
 import { LOCKS } from './features/locks/feature.ts';
 import { LOG_HOLDS } from './features/log-holds/feature.ts';
+import { POOLS } from './features/pools/feature.ts';
 import { PRODUCERS } from './features/producers/feature.ts';
 import { QUOTAS } from './features/quotas/feature.ts';
 import { REPAIRS } from './features/repair/feature.ts';
@@ -58,4 +59,5 @@ export const FEATURES = [
   KEYS,
   KEPT_OFFSETS,
   JOBS,
+  POOLS,
 ] as const satisfies readonly ProtocolFeature[];

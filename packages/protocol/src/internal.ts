@@ -198,3 +198,13 @@ export { parseJobs } from './features/jobs/request.ts';
 export { parseReport } from './features/jobs/report.ts';
 export { isSameBlock } from './block/span-reader.ts';
 export { isMarked } from './features/jobs/marks.ts';
+export { POOL_LIMITS } from './features/pools/feature.ts';
+export type {
+  KeyOverride,
+  KeyUse,
+  PoolDefinition,
+  PoolGroup,
+  PoolLimits,
+  SlotHolder,
+} from './features/pools/feature.ts';
+export { KeyPattern, partitionsOfKey, patternProblem } from './features/pools/pattern.ts';

@@ -16,6 +16,7 @@ import { EPHEMERAL } from './ephemeral.ts';
 import { FETCH } from './fetch.ts';
 import { FIND } from './find.ts';
 import { FLOW_CONTROL } from './flow-control.ts';
+import { POOLS } from './pools.ts';
 import { FEED } from './feed.ts';
 import { JOBS } from './jobs.ts';
 import { KEYS } from './keys.ts';
@@ -76,4 +77,5 @@ export const SECTIONS: readonly Section[] = [
   SCHEDULES,
   FLOW_CONTROL,
   REPAIR_AND_PURGE,
+  POOLS,
 ];

@@ -5,6 +5,7 @@ import { largestSizes, limitCase, names, usualSizes } from './limit-case.ts';
 import type { LimitCase, Sizes } from './limit-case.ts';
 import { KEY_CASES } from './key-cases.ts';
 import { MESSAGE_CASES } from './message-cases.ts';
+import { POOL_CASES } from './pool-cases.ts';
 import { ROUTES } from './routes.ts';
 import type { ListedRoute } from './routes.ts';
 import type { Scene } from './scene.ts';
@@ -61,6 +62,7 @@ const PARAMETERS: Readonly<Record<string, (scene: Scene) => string | undefined>>
   text: () => undefined,
   // A filter conflicts with the scene's plain group and with labels. `where.test.ts` has its limits.
   where: () => undefined,
+  pool: (scene) => scene.text(128),
   ns: () => 'n'.repeat(64),
   hold: () => 'h'.repeat(64),
   traceName: (scene) => scene.text(511),
@@ -92,6 +94,8 @@ const NAMED = limitCase({
     await scene.ask('POST', 'traces', { ...trace, traceNames: [scene.text(511)] });
     const stream = { name: scene.text(255), source_queue: queue, config_hash: 'h' };
     await scene.ask('POST', '/streams/v1/queries', stream);
+    const pool = { key: '{key}', groups: [{ queue, group }] };
+    await scene.ask('PUT', `pools/${encodeURIComponent(scene.text(128))}`, pool);
     await scene.ask('POST', 'ephemeral/push', {
       queue,
       partition: group,
@@ -128,7 +132,7 @@ export function missingCases(): string[] {
     return unknown.map(({ name }) => `${route.id} has no longest value for ${name}`);
   });
   const ids = [
-    ...Object.keys({ ...MESSAGE_CASES, ...STATE_CASES, ...KEY_CASES }),
+    ...Object.keys({ ...MESSAGE_CASES, ...STATE_CASES, ...KEY_CASES, ...POOL_CASES }),
     ...WITHOUT_SIZES,
   ];
   const gone = ids.filter((id) => !ROUTES.some((route) => route.id === id));
@@ -152,7 +156,12 @@ export function targetOf({ route, case: it, kind }: Trial, scene: Scene, sizes: 
 }
 
 function casesOf(id: string): LimitCase[] {
-  return [...(MESSAGE_CASES[id] ?? []), ...(STATE_CASES[id] ?? []), ...(KEY_CASES[id] ?? [])];
+  return [
+    ...(MESSAGE_CASES[id] ?? []),
+    ...(STATE_CASES[id] ?? []),
+    ...(KEY_CASES[id] ?? []),
+    ...(POOL_CASES[id] ?? []),
+  ];
 }
 
 function trialsOf(route: ListedRoute, it: LimitCase): Trial[] {

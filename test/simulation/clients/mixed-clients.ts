@@ -27,7 +27,11 @@ export class MixedClients {
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#runner = new ScriptRunner(cluster, 1930);
-    this.#workload = new MixedWorkload(this.#runner, cluster.world.profile.sites === undefined);
+    const { sites, features } = cluster.world.profile;
+    this.#workload = new MixedWorkload(this.#runner, {
+      administers: sites === undefined,
+      hasPool: features.pool,
+    });
     cluster.observer.suite.add({
       name: 'the checks of the mixed workload',
       taken: (): undefined => {

@@ -15,6 +15,7 @@ import { leaseText, MIXED_PREFIX, messagesOf } from '../facts/ledger.ts';
 import type { MessageFacts, PartitionFacts } from '../facts/ledger.ts';
 import { errorOf } from '../invariants/giving-up.ts';
 import { MixedJobs } from './jobs.ts';
+import { MixedPool } from './pools.ts';
 import { RouteModel } from './route-model.ts';
 import { GROUP } from './scene.ts';
 import type { Scene } from './scene.ts';
@@ -25,6 +26,7 @@ const SECOND_US = 1_000_000;
 export class MixedChecks {
   readonly routes: RouteModel;
   readonly jobs: MixedJobs;
+  readonly pool: MixedPool;
   /** The keys of the timers that have not fired yet. */
   readonly timers = new Set<string>();
   readonly #scene: Scene;
@@ -39,6 +41,7 @@ export class MixedChecks {
   constructor(scene: Scene) {
     this.#scene = scene;
     this.jobs = new MixedJobs(scene);
+    this.pool = new MixedPool(scene);
     this.routes = new RouteModel(scene.host);
   }
 
@@ -49,6 +52,7 @@ export class MixedChecks {
     };
     this.#note(effect);
     this.jobs.effect(effect, at.nowUs);
+    this.pool.effect(effect, at.nowUs);
     const partition =
       'partition' in effect ? host.ledger.partition(effect.partition as number) : undefined;
     if (partition?.isMixed !== true || partition.isDeleted) return;

@@ -91,6 +91,7 @@ export const MIXED_EVENTS = [
   'jobsRemoved',
   'jobLongResultRead',
   'jobKeyShared',
+  'poolKeyFilled',
 ] as const;
 export type MixedEvent = (typeof MIXED_EVENTS)[number];
 

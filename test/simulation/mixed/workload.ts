@@ -24,7 +24,7 @@ export class MixedWorkload {
   #hasBegun = false;
 
   /** @param administers allows the commands that concern the whole cluster, such as its fence. */
-  constructor(host: Host, administers = true) {
+  constructor(host: Host, { administers = true, hasPool = false }) {
     const { dice } = host;
     const scene = (this.#scene = new Scene(host));
     this.checks = new MixedChecks(scene);
@@ -58,6 +58,7 @@ export class MixedWorkload {
       [favourite, 8],
       ...optional.filter(() => dice.chance(0.6)),
     ];
+    if (hasPool) this.#scripts.push([() => this.checks.pool.act(), 6], [work, 12]);
   }
 
   /** What keeps the run from ending, if anything does. */
@@ -84,6 +85,7 @@ export class MixedWorkload {
     const scene = this.#scene;
     if (liftsLimits) {
       yield* startAll();
+      yield* this.checks.pool.resumeAll();
       yield* submit({ kind: 'schedule', op: 'delete', name: operator.SCHEDULE });
     }
     for (const { queue, group } of this.#backlogs()) {

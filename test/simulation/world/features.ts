@@ -15,6 +15,8 @@ export interface Features {
   readonly entities?: boolean;
   /** The workload of `../mixed`. */
   readonly mixed?: boolean;
+  /** Whether that workload has a pool and priorities. */
+  readonly pool?: boolean;
   readonly kv?: boolean;
   readonly stream?: boolean;
   /** Pushes to several partitions at once, and acks by lease. */
@@ -35,6 +37,7 @@ export function featuresOf(seed: number, { commandBytesMax }: EngineLimits): Fea
     timers: seed % 4 === 1,
     routes: seed % 16 === 5,
     mixed: seed % 13 < 5,
+    pool: [0, 14, 28].includes(seed % 39),
     kv: seed % 4 === 3,
     stream: seed % 8 === 5,
     entityLoad: seed % 3 === 1,

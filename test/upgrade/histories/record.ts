@@ -28,6 +28,7 @@ noteDeliveries();
 completeBatches();
 fillSchedules(driver);
 controlFlow();
+fillPool();
 pushDelayed(driver);
 fillEntities(driver);
 fillFeatures(driver);
@@ -150,6 +151,33 @@ function controlFlow(): void {
   driver.plan({ kind: 'setLimits', ...at, limits: { rate, partitionRate: rate, maxInFlight: 5 } });
   driver.pop(at);
   for (const group of [at.group, undefined]) driver.plan({ kind: 'setPause', ...at, group, pause });
+}
+
+/** A pool with an override, a pause and used tokens, and messages with priorities. */
+function fillPool(): void {
+  const [at, key] = [
+    { queue: 'pooled', group: 'g' },
+    { pool: 'p', key: 'größe' },
+  ];
+  const rate = { count: 3, perMs: 86_400_000, burst: 2 };
+  const definition = {
+    key: '{key}/*',
+    groups: [at],
+    perKey: { concurrency: 2, rate },
+    total: { rate },
+  };
+  driver.plan({ kind: 'setPool', pool: key.pool, definition });
+  driver.plan({ kind: 'setPoolKey', ...key, override: { weight: 3 } });
+  driver.plan({ kind: 'pausePoolKey', target: key, pause: { by: 'ops', reason: 'why' } });
+  const items = [3, 9].map((priority) => ({
+    queue: at.queue,
+    partition: `a/${priority}`,
+    priority,
+  }));
+  driver.push(items);
+  const push = pushCommand(items, { idBase: driver.mintId(4), hashKey: driver.hashKey });
+  driver.plan({ ...push, delays: Float64Array.of(1e12, 1e12) });
+  driver.pop(at);
 }
 
 /** A handover, and the promotion that follows it. */

@@ -147,6 +147,32 @@ export interface Explanation {
   /** The oldest pending message may have crashed a worker. */
   isSuspect?: true;
   pause?: Pause;
+  /** The partition's key, if the group is in a pool. It has holders only while it is held back. */
+  pool?: {
+    /** Empty for the partitions whose names do not match the pattern. */
+    key: string;
+    slots: number;
+    /** Its partitions that wait for a pop. One that is leased counts if it got more messages. */
+    ready: number;
+    /** For how long it has had such partitions without a delivery. */
+    waitMs: number;
+    heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
+    /** Slots: leased partitions, or in pop mode leased messages. */
+    concurrency: number | null;
+    rate: { count: number; perMs: number; burst: number } | null;
+    weight: number;
+    hasOverride: boolean;
+    pause: {
+      by: string | null;
+      reason: string | null;
+      at: string;
+      /** Null: until it is resumed. */
+      until: string | null;
+    } | null;
+    /** Up to 20. */
+    holders: { queue: string; group: string | null; partition: string; slots: number }[];
+    name: string;
+  };
   /** Ordered groups: the lease, kept after it expired until the next pop or ack. */
   lease: {
     id: string;

@@ -63,6 +63,8 @@ class Check {
     if (command.kind === 'jobs') return deniedNeed(layers, command.items.flatMap(needsOfJob));
     // Its planner checks the grant, because only the record names the partition.
     if (command.kind === 'changeJob') return undefined;
+    // Its planner checks the grant, because only the pool names the partitions of a key.
+    if (command.kind === 'pausePoolKey') return undefined;
     if (command.kind !== 'transaction') return this.#problemOfSettling(command);
     const { acks, settles = [], push, riders = [], requiredReceipts } = command;
     for (const part of [...acks, ...settles, push, ...(riders as readonly Command[])]) {

@@ -17,6 +17,7 @@ import {
 import type { PushCommand, Refused } from '@queen-ts/protocol';
 import { LANE_SIZE_MAX } from '@queen-ts/protocol/internal';
 import { nextLinksSizeMax } from './block-links.ts';
+import { POOL_LIMITS } from '@queen-ts/protocol/internal';
 import type { PlanContext } from './plan-context.ts';
 import type { QueueState } from './queue-state.ts';
 import { chargeWork, entryWork, newNameWork, partitionWork, WORK } from './work.ts';
@@ -33,6 +34,9 @@ const PARTITION_EFFECTS_BYTES = 64;
 
 /** Upper bound on the size of the effect that marks a partition, as its first conditional append does. A queue's takes two. */
 const MARK_BYTES = 32;
+
+/** The effect that gives a partition a priority, at most. */
+const PRIORITY_BYTES = 32;
 
 /**
  * Upper bound on the size of the effect that creates a queue, excluding its name and the labels
@@ -104,6 +108,14 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
     ? (groupColumns.length / PUSH_GROUP.WIDTH + 2 * queues.length) * MARK_BYTES
     : 0;
   let work = command.itemCount * WORK.MESSAGE;
+  if (command.priorities !== undefined) {
+    const marks = Math.min(
+      command.itemCount,
+      (POOL_LIMITS.priorityMax * groupColumns.length) / PUSH_GROUP.WIDTH,
+    );
+    bytes += marks * PRIORITY_BYTES;
+    work += marks * WORK.ROW;
+  }
   const known: (QueueState | undefined)[] = [];
   for (const name of queues) {
     const queue = scope.queueNamed(name);

@@ -47,6 +47,11 @@ export function inFlightOf(group: GroupState): number {
   return group.conflation ? group.leases : group.leasedMessages;
 }
 
+/** A pool, whose keys wait for tokens, for the ends of pauses and for reservations. */
+export interface PoolTimers {
+  endTimers(nowUs: number): void;
+}
+
 /** The flow control of all queues. */
 export class FlowControls {
   readonly queuePauses: Map<QueueState, Pause> = new Map();
@@ -55,6 +60,10 @@ export class FlowControls {
   /** When a pause or a rate lets a pop through again: by group number, and by cursor row. Derived. */
   readonly groupWaits = new KeyedWheel();
   readonly partitionWaits = new TimingWheel();
+  /** The same for pools, by their numbers in {@link pools}. Derived. */
+  readonly poolWaits = new KeyedWheel();
+  readonly pools = new Map<number, PoolTimers>();
+  #lastPool = 0;
   /** Groups in which a pop waits for `maxInFlight`. Derived. */
   readonly full = new Set<GroupState>();
   /** What operators did while this node led. Derived. */
@@ -66,6 +75,17 @@ export class FlowControls {
       (this.groups.size > 0 && this.groups.has(group)) ||
       (this.queuePauses.size > 0 && this.queuePauses.has(group.queue.base))
     );
+  }
+
+  /** Returns the pool's number. */
+  addPool(pool: PoolTimers): number {
+    this.pools.set(++this.#lastPool, pool);
+    return this.#lastPool;
+  }
+
+  removePool(number: number): void {
+    this.pools.delete(number);
+    this.poolWaits.cancel(number);
   }
 
   limitsOf(group: GroupState | undefined): GroupLimits {

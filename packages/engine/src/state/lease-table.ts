@@ -36,6 +36,11 @@ export class LeaseTable {
     this.#packed.ensure(1);
   }
 
+  /** The highest row so far. */
+  get highWater(): number {
+    return this.#rows.highWater;
+  }
+
   /** Allocated size in bytes. */
   get bytes(): number {
     return this.#packed.bytes + this.ids.bytes + this.#rows.bytes;

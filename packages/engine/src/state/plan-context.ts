@@ -69,6 +69,11 @@ export interface QuotaChecks {
   refuseStateGrowth(context: PlanContext, growth: Growth): Refused | undefined;
   /** The same without the quota. */
   refuseOverShare(context: PlanContext, growth: Growth): Refused | undefined;
+  /** Checks that the caller's KV quota has room for more rows and bytes. */
+  refuseKvGrowth(
+    context: PlanContext,
+    growth: { rows: number; bytes: number },
+  ): Refused | undefined;
   /** Counts stored messages against the caller's rate. */
   chargeMessages(context: PlanContext, count: number): void;
   /** The time until the caller's rate admits another push; 0 if it does now. */

@@ -1,9 +1,15 @@
 // The state of a queue and of its groups. These are plain objects, but a node may hold a million of
 // them, so rarely used fields are allocated on first use.
 
-import type { Consumption, EmptyReason, Exit, Id128, QueueOptions } from '@queen-ts/protocol';
+import type {
+  Consumption,
+  EmptyReason,
+  Exit,
+  Id128,
+  QueueOptions,
+  ResolvedPopOptions,
+} from '@queen-ts/protocol';
 import { CONSUMPTION, DEFAULT_TENANT, resolvePopOptions } from '@queen-ts/protocol';
-import type { ResolvedPopOptions } from '@queen-ts/protocol';
 import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import type { SubscriptionStart } from '@queen-ts/protocol/internal';
 import { Distribution } from '../tables/distribution.ts';
@@ -60,6 +66,8 @@ export class QueueState {
   deadLetterBytes = 0;
   /** The number of its messages whose delivery concerns a job. Derived. */
   jobCount = 0;
+  /** The number of its rows in `Priorities`. Derived. */
+  priorityCount = 0;
   /**
    * Memory used by the queue and its groups, partitions, cursors and unsettled messages. Derived.
    */
@@ -298,6 +306,8 @@ export class GroupState {
   walkFrom = 0;
   /** The ready partitions that a pop has taken out of the ring, because their next message is in a segment. */
   cold: ColdSweep | undefined = undefined;
+  /** Its place in a pool, once that has been needed. Derived. */
+  seat: PoolSeat | undefined = undefined;
   /** The discovery pops that cover the queue for this group. Derived. */
   watches: readonly GroupWatcher[] = NONE;
   #cursors = 0;
@@ -412,13 +422,15 @@ export class GroupState {
 
   /** False when a pop of the whole queue would certainly claim nothing. */
   get mayHaveWork(): boolean {
-    return this.ready.size + this.coldCount > 0 || this.walkFrom < this.queue.partitions.end;
+    const isReady = this.seat?.isActive ? this.seat.hasWork : this.ready.size + this.coldCount > 0;
+    return isReady || this.walkFrom < this.queue.partitions.end;
   }
 
   /** Makes the next pops of the whole queue look at the partition with this ordinal. */
   offer(ordinal: number): void {
     if (!this.isRegistered) return;
-    if (ordinal < this.walkFrom) this.ready.push(ordinal);
+    if (this.seat?.isActive) this.seat.offer(ordinal);
+    else if (ordinal < this.walkFrom) this.ready.push(ordinal);
     this.notifyWatches();
   }
 
@@ -503,4 +515,20 @@ export interface GroupWatcher {
   readonly discovery: { readonly lost: { push(queue: QueueState): void } };
   markReady(): void;
   end(): void;
+}
+
+/** What a group tells its pool (ADR 0106). */
+export interface PoolSeat {
+  /** Whether the pool keeps the group's ready partitions, in place of its ring. */
+  readonly isActive: boolean;
+  readonly hasWork: boolean;
+  /** The limit of the pool that holds partitions back, if one does. */
+  readonly heldBy: EmptyReason | undefined;
+  offer(ordinal: number): void;
+  /** Call it before the partition at `row` is removed. */
+  forget(row: number): void;
+  /** A lease or a hand-out in the partition at `row` has begun or ended. */
+  countSlots(row: number, change: number): void;
+  /** Call it when the group or its queue is deleted. */
+  dissolve(): void;
 }

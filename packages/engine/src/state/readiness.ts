@@ -68,7 +68,8 @@ export function deferUntil(state: State, partitionRow: number, atUs: number): vo
 /** Forgets a partition that is removed: its timer, and its place in the sweeps of its queue's groups. */
 export function forgetPartition(state: State, queue: QueueState, partitionRow: number): void {
   const { number, ordinal } = state.partitions;
-  for (const { cold, ready } of queue.groups) {
+  for (const { cold, ready, seat } of queue.groups) {
+    seat?.forget(partitionRow);
     if (cold?.partitions.delete(number.get(partitionRow)) === true)
       ready.unreserve(ordinal.get(partitionRow));
   }
@@ -96,12 +97,14 @@ export function wakeGroup(state: State, group: GroupState): void {
 /** Notes that a cursor row was put with a lease. */
 export function noteLease(state: State, cursorRow: number, group: GroupState): void {
   const { deliveries } = state.cursors;
-  noteLeased(state, deliveries.lease.get(cursorRow), group, 1, deliveries.batchSize(cursorRow));
+  const lease = deliveries.lease.get(cursorRow);
+  if (group.seat !== undefined && state.leaseEnds.has(lease)) countSlot(state, cursorRow, group, 1);
+  noteLeased(state, lease, group, 1, deliveries.batchSize(cursorRow));
 }
 
 /**
  * Records that `added` cursors, holding `messages` messages, have joined a lease row. Sets its timer if it has
- * none.
+ * none. If it has one, the caller has counted the slots of those cursors.
  */
 export function noteLeased(
   state: State,
@@ -115,6 +118,8 @@ export function noteLeased(
   const count = isTimed ? added : deliveries.leases.size.get(lease);
   countLeases(state, group, count);
   if (!isTimed) state.leaseEnds.schedule(lease, deliveries.leases.expiresUs.get(lease));
+  if (!isTimed && group.seat !== undefined)
+    for (const row of deliveries.cursorsOfRow(lease)) countSlot(state, row, group, 1);
   if (count === added) group.leasedMessages += messages;
   else
     for (const row of deliveries.cursorsOfRow(lease))
@@ -122,10 +127,33 @@ export function noteLeased(
 }
 
 /** Changes the number of a group's leased messages, and wakes the pops that wait for `maxInFlight`. */
-export function countLeased(state: State, group: GroupState, change: number): void {
+function countLeased(state: State, group: GroupState, change: number): void {
   const { full } = state.flow;
   group.leasedMessages += change;
   if (change < 0 && full.size > 0 && full.delete(group)) wakeGroup(state, group);
+}
+
+/** Tells the group's pool, if it has one, that a cursor has taken or freed slots. */
+export function countSlot(
+  state: State,
+  cursorRow: number,
+  group: GroupState,
+  change: number,
+): void {
+  group.seat?.countSlots(state.cursors.index.partitionOf(cursorRow), change);
+}
+
+/** Marks a hand-out as leased or not, and counts that. */
+export function setHandoutLeased(
+  state: State,
+  row: number,
+  group: GroupState,
+  isLeased: boolean,
+): void {
+  const change = state.handouts.setLeased(row, isLeased);
+  countLeased(state, group, change);
+  if (change !== 0 && group.seat !== undefined)
+    countSlot(state, state.handouts.cursorOf(row), group, change);
 }
 
 function countLeases(state: State, group: GroupState | undefined, change: number): void {
@@ -172,6 +200,7 @@ export function forgetLease(state: State, cursorRow: number, group: GroupState):
   if (!state.leaseEnds.has(lease)) return;
   countLeases(state, group, -1);
   countLeased(state, group, -deliveries.batchSize(cursorRow));
+  countSlot(state, cursorRow, group, -1);
   if (deliveries.leases.size.get(lease) === 1) state.leaseEnds.cancel(lease);
 }
 
@@ -180,7 +209,7 @@ export function noteHandout(state: State, row: number, group: GroupState): void 
   const { handouts, handoutEnds } = state;
   const atUs = handouts.visibleUs.get(row);
   const isFreed = handouts.isLeased(row) && !handouts.isClaimed(row);
-  countLeased(state, group, handouts.setLeased(row, handouts.isClaimed(row)));
+  setHandoutLeased(state, row, group, handouts.isClaimed(row));
   if (atUs <= state.nowUs) endWindow(state, row, group);
   else {
     handoutEnds.schedule(row, atUs);
@@ -201,7 +230,7 @@ export function endWindow(state: State, row: number, group: GroupState, nowUs = 
   const isOver = isSpent(state, row, group);
   const isFreed = handouts.isLeased(row);
   const atUs = readyUs(state, row, group);
-  countLeased(state, group, handouts.setLeased(row, false));
+  setHandoutLeased(state, row, group, false);
   if (isOver) {
     handouts.setPhase(row, PHASE.SPENT);
     state.spent.push(row);
@@ -279,6 +308,11 @@ export function advanceTimers(state: State, nowUs: number, timersMax: number): b
   state.deadLetterExpiry.advance(nowUs, timersMax);
   state.flow.groupWaits.advance(nowUs, (group) => endGroupWait(state, group), timersMax);
   state.flow.partitionWaits.advance(nowUs, (row) => endPartitionWait(state, row), timersMax);
+  state.flow.poolWaits.advance(
+    nowUs,
+    (pool) => state.flow.pools.get(pool)?.endTimers(nowUs),
+    timersMax,
+  );
   // The end of a deferral visits every group of its queue, so these are fired a few at a time.
   const costEnd = state.openBlocks.costBytes + STEP_WORK * COST_BYTES_PER_WORK;
   for (let left = timersMax - fired; left > 0; left -= DEFERRALS_AT_ONCE) {
@@ -300,6 +334,7 @@ export function nextTimerUs(state: State): number {
     deadLetterExpiry.nextTimerUs(),
     state.flow.groupWaits.nextUs(),
     state.flow.partitionWaits.nextUs(),
+    state.flow.poolWaits.nextUs(),
   );
 }
 
@@ -322,6 +357,7 @@ function endLease(state: State, lease: number): void {
   if (group === undefined) return;
   for (const cursorRow of deliveries.cursorsOfRow(lease)) {
     countLeased(state, group, -deliveries.batchSize(cursorRow));
+    countSlot(state, cursorRow, group, -1);
     if (retries.get(cursorRow)?.soloLease === 1) state.expiredSolos.push(cursorRow);
     arm(state, group, index.partitionOf(cursorRow));
   }

@@ -146,10 +146,14 @@ export class State {
   reservedPartitions = 0;
   /** The sum of the queues' `jobCount`. Derived. */
   jobCount = 0;
+  /** Whether any tenant has a pool. Derived. */
+  hasPools = false;
 
   /** Numbers to give out next. */
   nextQueue = 1;
   nextGroup = 1;
+  /** How often a group was created or changed here. A deleted filtered group comes back with its old number. Derived. */
+  groupPuts = 0;
   nextPartition = 1;
   nextDeadLetter = 1;
 

@@ -34,6 +34,7 @@ export interface PushItem {
   /** Any JSON value; null when absent. */
   readonly data?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
+  readonly priority?: number;
 }
 
 /** One pop; absent fields have the defaults of the HTTP route. */
@@ -142,6 +143,9 @@ export function pushCommand(
     order: Uint32Array.from(order),
     idBase: ids.idBase,
     producerSub: ids.producerSub ?? null,
+    ...(items.some((it) => it.priority) && {
+      priorities: Uint8Array.from(items, (it) => it.priority ?? 0),
+    }),
   };
 }
 

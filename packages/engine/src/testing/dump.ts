@@ -9,12 +9,14 @@ import { IN_ORDER } from '../state/queue-state.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import { namedBytes, OBJECT_BYTES } from '../state/tenancy/object-bytes.ts';
+import { assertPools } from './pools.ts';
 
 /** Lists all rows: queues, groups, partitions, blocks, cursors, dead letters, counters. */
 export function dump(engine: Engine): string[] {
   const { state } = engine;
   assertStoredBytes(state);
   assertLeasedMessages(state);
+  assertPools(state);
   return [
     `next queue ${state.nextQueue} group ${state.nextGroup} partition ${state.nextPartition} dead letter ${state.nextDeadLetter}`,
     `requests ${state.mintedRequests.count} and ${state.clientRequests.count}`,

@@ -77,6 +77,7 @@ export function renderFramedPop(
       attempts: showAttempts(outcome),
       jobRuns: showJobRuns(claims),
       filtered: outcome.filtered && true,
+      holdsSlots: outcome.holdsSlots,
       ...source.sideKeys,
     }),
   );

@@ -10,7 +10,7 @@ import {
 
 test('a trait may depend on the content of the command', () => {
   const push = { kind: 'push', body: new Uint8Array(7) };
-  const transactions = [push, undefined].map((push) => ({ kind: 'transaction', push }));
+  const transactions = [push, undefined].map((push) => ({ kind: 'transaction', acks: [], push }));
   expect(transactions.map(growsDisk)).toEqual([true, false]);
   expect(transactions.map(payloadBytesOf)).toEqual([7, 0]);
   expect(['force', 'drain'].map((inFlight) => mayBeLong({ kind: 'setMode', inFlight }))).toEqual([

@@ -121,6 +121,8 @@ export interface PushCommand {
    * A group with a condition has no delayed item.
    */
   readonly expectedOffsets?: Float64Array;
+  /** One number from 0 to 9 per item. Absent when all are 0. It has no effect before the cluster has pools. */
+  readonly priorities?: Uint8Array;
   /** In the order of their positions. Only in a transaction or a stream cycle. Needs cluster version 5. */
   readonly links?: readonly PushLink[];
   /** Some payload spans start with stored headers (`message-headers.ts`). */

@@ -145,6 +145,8 @@ export interface PopOutcome {
   readonly conflation: boolean;
   /** True when the request disagreed with the stored policy. */
   readonly conflationConflict: boolean;
+  /** Its leases take slots that a pool limits, so a worker must not prefetch. A repeated pop does not say so. */
+  readonly holdsSlots?: true;
   /** Set for a filtered group: how its route is doing. */
   readonly filtered?: 'current' | 'catching-up' | 'stalled';
   /** Runs of messages that are at a later or last attempt, in the order of the claims. Cluster version 4. */

@@ -5,8 +5,10 @@
 import { transactionHead } from '../binary/outline.ts';
 import { BrokerError } from '../errors.ts';
 import type { ErrorCode } from '../errors.ts';
+import { priorityIn } from '../features/pools/priority.ts';
 import { BODY_BOUNDS } from '../json/bounds.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../json/characters.ts';
+import { readDocument } from '../json/document.ts';
 import { FAILED, JsonScanner } from '../json/scanner.ts';
 import { NameSet, stringAt } from '../json/strings.ts';
 import { keepValueEnds, LARGE_VALUE_BYTES } from '../json/value-ends.ts';
@@ -36,6 +38,8 @@ export class KnownFields {
   readonly shapes: readonly BodyShape[];
   readonly matcher: NameSet;
   readonly holdsName: readonly boolean[];
+  /** The position of a message's `priority`, or -1. The queue option of that name may be any integer. */
+  readonly priorityAt: number;
   /** True when the route's parser decides about other fields by itself. */
   readonly decidesItself: boolean;
 
@@ -44,6 +48,7 @@ export class KnownFields {
     this.shapes = [...shapes.values()];
     this.matcher = new NameSet(this.names);
     this.holdsName = this.names.map((name) => NAME_FIELDS.has(name));
+    this.priorityAt = shapes.has('payload') ? this.names.indexOf('priority') : -1;
     this.decidesItself = decidesItself;
   }
 }
@@ -71,6 +76,8 @@ export interface BodyReviewer {
   repeatedField(field: SentField): void;
   /** `name` is the value of the field `field`; it may be odd. */
   name(field: string, name: string): void;
+  /** The `priority` of a message is not one, so its parser ignores it. */
+  invalidPriority?(field: SentField): void;
 }
 
 /**
@@ -198,6 +205,7 @@ class Walk {
         if (!isUsed) this.#reviewer.repeatedField(this.#sent(name, fields, at, end));
         lastSeen[field] = start;
         if (fields.holdsName[field]!) this.#checkName(name, at, end);
+        if (field === fields.priorityAt) this.#checkPriority(this.#sent(name, fields, at, end));
       }
       at = scanner.nextMember(end);
     }
@@ -245,6 +253,13 @@ class Walk {
     if (hasEscape || isOddName(bytes, start + 1, end - 1)) {
       this.#reviewer.name(field, stringAt(bytes, start, end));
     }
+  }
+
+  #checkPriority(field: SentField): void {
+    const { value } = field;
+    const document = value.length > TOKEN_BYTES_MAX ? undefined : readDocument(value);
+    if (document?.ok !== true || priorityIn(document.value) === undefined)
+      this.#reviewer.invalidPriority?.(field);
   }
 
   #sent(name: string, fields: KnownFields, start: number, end: number): SentField {

@@ -120,3 +120,13 @@ export const QueueRoute = z
 
 /** What a row says about a filtered group. */
 export const groupFilter = { filtered: z.literal(true).optional(), where: z.string().optional() };
+
+/** The priority of a pushed item, a job or a timer. */
+export const SentPriority = z
+  .int()
+  .min(0)
+  .max(9)
+  .nullish()
+  .describe(
+    'Until a group has passed the message, its partition goes before those of its key with a lower priority.',
+  );

@@ -21,7 +21,10 @@ const LEVELS = [
   ['admin', /^(PUT .*\/mode|POST .*\/inflight\/release)$/],
   ['read-only', /^GET \/status$/],
   ['read-only', /^GET \/api\/v1\/(status|analytics|resources\/|messages|consumer-groups|dlq)/],
-  ['read-only', /^GET \/api\/v1\/(flow-control|traces|kv|timers|schedules|ephemeral\/queues)/],
+  [
+    'read-only',
+    /^GET \/api\/v1\/(flow-control|pools|traces|kv|timers|schedules|ephemeral\/queues)/,
+  ],
   ['read-only', /^POST \/api\/v1\/(fetch|fetch\/offsets|partitions\/changed|resources\/kv\/list)$/],
   ['read-only', /^POST \/(api\/v1\/consumer-groups\/positions|streams\/v1\/state\/get)$/],
   ['read-only', /^(GET \/api\/v1\/jobs|POST \/api\/v1\/jobs\/read$)/],

@@ -30,6 +30,7 @@ import { PARTITIONS_API } from './partitions/routes.ts';
 import { POP_API } from './pop/routes.ts';
 import { POP_MODE_API } from './pop-mode/routes.ts';
 import { PUSH_API } from './push/routes.ts';
+import { POOLS_API } from './pools/routes.ts';
 import { QUEUES_API } from './queues/routes.ts';
 import { QUOTAS_API } from './quotas/routes.ts';
 import { STATE_BUDGET_API } from './quotas/state-budget.ts';
@@ -60,6 +61,7 @@ export const FEATURES: readonly Feature[] = [
   PARTITIONS_API,
   POP_MODE_API,
   FLOW_CONTROL_API,
+  POOLS_API,
   REPAIR_API,
   ERASURE_API,
   MESSAGES_API,

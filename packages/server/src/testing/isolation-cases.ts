@@ -34,6 +34,7 @@ export const SECRET = 'classified';
 
 const G = '/consumer-groups/g';
 const W = '/consumer-groups/w/queues/jobs';
+const POOL = { key: '{key}', groups: [{ queue: 'jobs', group: 'w' }] };
 /** A pop from `jobs` whose repeat gets the same message. */
 const NAMED_POP = '/pop?task=do-j&consumerGroup=w&attemptId=first';
 const EPOCH = '2000-01-01T00:00:00Z';
@@ -90,6 +91,9 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   });
   await ask('POST', '/configure', { queue: 'topic', options: { kafkaPartitions: 1 } });
   await ask('PUT', `${W}/limits`, { rate: { count: 100_000, perMs: 1 } });
+  await ask('PUT', '/pools/llm', POOL);
+  await ask('PUT', '/pools/llm/keys/acme', { weight: 2 });
+  await ask('POST', '/pools/llm/keys/acme/pause', {});
   await ask('PUT', '/kv/orders/k', { value: SECRET, forever: true });
   await ask('POST', '/locks', [{ op: 'acquire', ...LOCK }]);
   await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
@@ -260,6 +264,18 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   releaseInFlight: [post(`${W}/inflight/release`, {})],
   setGroupLimits: [() => ['PUT', `${W}/limits`, { rate: { count: 7, perMs: 1000 } }]],
   showGroupLimits: [get(`${W}/limits`)],
+  listPools: [get('/pools')],
+  getPool: [get('/pools/llm')],
+  deletePool: [remove('/pools/llm')],
+  listPoolKeys: [get('/pools/llm/keys')],
+  listPoolOverrides: [get('/pools/llm/overrides')],
+  getPoolKey: [get('/pools/llm/keys/acme')],
+  setPoolKey: [() => ['PUT', '/pools/llm/keys/acme', { weight: 3 }]],
+  deletePoolKey: [remove('/pools/llm/keys/acme')],
+  pausePoolKey: [post('/pools/llm/keys/other/pause', { reason: SECRET })],
+  resumePoolKey: [post('/pools/llm/keys/acme/resume', {})],
+  pauseKeyOfPartition: [post(`${W}/partitions/other/pause-key`, { reason: SECRET })],
+  setPool: [() => ['PUT', '/pools/llm', { ...POOL, perKey: { concurrency: 9 } }]],
   listFlowControls: [get('/flow-control'), get('/flow-control?queue=jobs')],
   pauseGroup: [post(`${W}/pause`, { reason: SECRET })],
   resumeGroup: [post(`${W}/resume`, {})],

@@ -117,6 +117,20 @@ export const LARGEST_READS: Readonly<Record<string, Fill>> = {
       listSchedules: get('/schedules?limit=1000'),
     };
   },
+  async pools(ask, share) {
+    for (const name of names(100 * share)) {
+      const groups = names(100, 200).map((group) => ({ queue: name, group }));
+      await ask('PUT', `/pools/${name}`, { key: '{key}', groups });
+    }
+    await ask('PUT', '/pools/p', { key: '{key}', groups: [{ queue: 'pooled' }] });
+    for (const key of names(Math.min(1000, 2000 * share), 1000))
+      await ask('PUT', `/pools/p/keys/${key}`, { weight: 2 });
+    return {
+      listPools: get('/pools?limit=1000'),
+      listPoolKeys: get('/pools/p/keys?limit=1000'),
+      listPoolOverrides: get('/pools/p/overrides?limit=1000'),
+    };
+  },
   async partitions(ask, share) {
     const partitions = names(10_000 * share, 200);
     await push(

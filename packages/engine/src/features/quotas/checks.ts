@@ -10,6 +10,7 @@ import {
   refuseQueueOverQuota,
 } from './enforce.ts';
 import { refuseOverBudget, refuseOverShare } from './state-growth.ts';
+import { refuseKvGrowth } from './feature-limits.ts';
 
 /** Enforces the quotas that are stored in the state. */
 export const QUOTA_CHECKS: QuotaChecks = {
@@ -19,6 +20,7 @@ export const QUOTA_CHECKS: QuotaChecks = {
   isGrowthRefused: isGrowthOverQuota,
   refuseStateGrowth: refuseOverBudget,
   refuseOverShare,
+  refuseKvGrowth,
   chargeMessages,
   rateWaitMs,
 };

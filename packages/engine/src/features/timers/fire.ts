@@ -159,6 +159,7 @@ export function appendMessage(
     content: joinContent(record),
     messageId: record.messageId,
     producerSub: record.producerSub,
+    priority: record.priority,
     // A payload that was scheduled before its queue began to encrypt stays plain, as older messages do.
     sealing: record.isSealed ? SEALING.SEALED : SEALING.WAIVED,
   });

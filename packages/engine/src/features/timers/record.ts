@@ -8,11 +8,14 @@
 import { ByteReader, CodecError, readIdBytes, writeIdBytes } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/protocol';
+import { POOL_LIMITS } from '@queen-ts/protocol/internal';
 import type { State } from '../../state/state.ts';
 import type { TimerRow } from './state.ts';
 
 const VERSION = 1;
 const FLAG = { SEALED: 1, HAS_PRODUCER: 2 } as const;
+/** The upper half of the flags is the priority, from cluster version 7 on. */
+const PRIORITY_SHIFT = 4;
 const ID_SIZE = 16;
 
 /** Upper bound on the size of a record's head, excluding its three strings and its headers. */
@@ -28,6 +31,7 @@ export interface TimerHead {
   readonly txn: string;
   readonly producerSub: string | null;
   readonly isSealed: boolean;
+  readonly priority: number;
   /** The headers in stored form; empty without any. After a read, this is a borrowed view. */
   readonly headers: Uint8Array;
 }
@@ -45,7 +49,9 @@ export function writeRecord(
   const { producerSub, payload } = record;
   const recordStart = writer.length;
   writer.u8(VERSION);
-  writer.u8((record.isSealed ? FLAG.SEALED : 0) | (producerSub === null ? 0 : FLAG.HAS_PRODUCER));
+  const flags =
+    (record.isSealed ? FLAG.SEALED : 0) | (producerSub === null ? 0 : FLAG.HAS_PRODUCER);
+  writer.u8(flags | (record.priority << PRIORITY_SHIFT));
   writer.varint(record.deliverUs);
   writer.varint(record.scheduledUs);
   // Reserving may replace the buffer, so it comes first.
@@ -84,7 +90,9 @@ function decodeRecord(bytes: Uint8Array, headSize: number): TimerRecord {
   const reader = new ByteReader(bytes, 0, headSize);
   const version = reader.u8();
   const flags = reader.u8();
-  if (version !== VERSION || flags > (FLAG.SEALED | FLAG.HAS_PRODUCER)) {
+  const priority = flags >> PRIORITY_SHIFT;
+  const isKnown = flags % 2 ** PRIORITY_SHIFT <= (FLAG.SEALED | FLAG.HAS_PRODUCER);
+  if (version !== VERSION || !isKnown || priority > POOL_LIMITS.priorityMax) {
     throw new CodecError(`a timer has version ${version} and flags ${flags}`);
   }
   return {
@@ -95,6 +103,7 @@ function decodeRecord(bytes: Uint8Array, headSize: number): TimerRecord {
     txn: reader.string(),
     producerSub: (flags & FLAG.HAS_PRODUCER) === 0 ? null : reader.string(),
     isSealed: (flags & FLAG.SEALED) !== 0,
+    priority,
     headers: reader.raw(reader.remaining),
     payload: bytes.subarray(headSize),
   };

@@ -7,6 +7,8 @@ import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { readCursor } from '../../messaging/groups/cursor-row.ts';
+import { poolPlaceOf } from '../../messaging/pools/queries.ts';
+import type { PoolPlace } from '../../messaging/pools/queries.ts';
 import * as shared from '../../messaging/pop-mode/delivery-limit.ts';
 import { mustBeAlone } from '../../messaging/pop/expiries.ts';
 import { retentionHoldOf } from '../../messaging/pop-mode/retention-hold.ts';
@@ -59,6 +61,9 @@ export interface Explanation extends GroupPartition {
   readonly headOffset: number | undefined;
   /** The pause of the queue or the group, whatever the partition waits for. */
   readonly pause: ScopedPause | undefined;
+  readonly pool?: PoolPlace | undefined;
+  /** Whether `reason` is a limit or a pause of that pool. */
+  readonly isHeldByPool?: boolean;
   readonly lease: LeaseView | undefined;
   readonly holder: Holder | undefined;
   readonly failures: Failures;
@@ -107,13 +112,16 @@ export function* readExplanation(
     view.state
       .feature(DeliveryNotes)
       .skipped(queue.tenant, { group: group.number, partition: number }, LISTED_OFFSETS_MAX);
+  const pool = poolPlaceOf(view, at);
   const isTried = cursorRow !== 0 && described.pending > 0;
   const head = group && headOffsetOf(view.state, group, row);
   return {
     ...described,
+    ...poolWait(described, pool),
     isKnownGroup: group !== undefined,
     headOffset: head === 'unknown' ? undefined : head,
     pause: pauseAt(view.state, { queue, group, row }, view.nowUs),
+    pool,
     lease: cursorRow === 0 ? undefined : leaseOf(view, cursorRow),
     holder: isTried ? holderOf(view, reader, cursorRow) : undefined,
     retentionHold: isTried ? retentionHoldOf(view, cursorRow) : undefined,
@@ -122,6 +130,28 @@ export function* readExplanation(
     deadLetters,
     deadLetterOffsets: offsets.length > 0 ? offsets : undefined,
     skippedOffsets: skipped?.length ? skipped : undefined,
+  };
+}
+
+const POOL_REASONS = {
+  paused: 'paused',
+  concurrency: 'inflight_limit',
+  totalConcurrency: 'inflight_limit',
+  rate: 'rate_limit',
+  totalRate: 'rate_limit',
+} as const;
+
+/** The reason of a partition that only its pool holds back. */
+function poolWait(
+  { reason }: GroupPartition,
+  pool: PoolPlace | undefined,
+): Pick<Explanation, 'reason' | 'untilUs' | 'isHeldByPool'> | undefined {
+  if (pool?.heldBy === undefined || (reason !== 'ready' && reason !== 'no_consumer'))
+    return undefined;
+  return {
+    reason: POOL_REASONS[pool.heldBy],
+    untilUs: pool.pause?.untilUs ?? 0,
+    isHeldByPool: true,
   };
 }
 

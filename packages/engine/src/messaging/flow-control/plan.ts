@@ -41,7 +41,7 @@ function setPause(context: PlanContext, command: CommandOf<'setPause'>): Result 
 
 /** The pause that a command asks for. */
 export function pauseOf(
-  { pause }: CommandOf<'setPause' | 'pausePartition'>,
+  { pause }: Pick<CommandOf<'setPause'>, 'pause'>,
   sinceUs: number,
 ): Pause | undefined {
   if (pause === undefined) return undefined;

@@ -3,9 +3,10 @@
 import type { PlanContext } from '../../state/plan-context.ts';
 import { wakeGroup } from '../../state/readiness.ts';
 import { countCancelled } from '../pop/job-claims.ts';
+import { memberOf, refundToPool } from '../pools/members.ts';
 import { isConflated } from '../pop/leases.ts';
 
-/** The messages of a cursor's lease behind all of `named`, without cancelled jobs. It is 0 in a group without flow control. */
+/** The messages of a cursor's lease behind all of `named`, without cancelled jobs. It is 0 in a group without flow control or a pool. */
 export function countUnstarted(
   context: PlanContext,
   cursorRow: number,
@@ -14,7 +15,12 @@ export function countUnstarted(
   const { state } = context;
   const { cursors, groups, flow } = state;
   const group = groups.get(cursors.index.groupOf(cursorRow));
-  if (group === undefined || !flow.covers(group) || !cursors.hasLease(cursorRow)) return 0;
+  if (
+    group === undefined ||
+    !(flow.covers(group) || memberOf(state, group)) ||
+    !cursors.hasLease(cursorRow)
+  )
+    return 0;
   const { leaseFrom, leaseToExclusive } = cursors.deliveries;
   const end = leaseToExclusive.get(cursorRow);
   let from = isConflated(state, group, cursorRow)
@@ -30,6 +36,7 @@ export function refund(context: PlanContext, cursorRow: number, count: number): 
   const { state } = context;
   const { cursors, groups, partitions, flow, nowUs } = state;
   const group = groups.get(cursors.index.groupOf(cursorRow))!;
+  refundToPool(context, group, cursors.index.partitionOf(cursorRow), count);
   const { rate, partitionRate } = flow.limitsOf(group);
   if (partitionRate !== undefined) {
     const partition = partitions.number.get(cursors.index.partitionOf(cursorRow));

@@ -99,7 +99,7 @@ export function claimWithinRate(
 }
 
 /** Lets `claim` take at most `countMax` messages. The rest of the budget stays for other partitions and queues. */
-function claimAtMost(
+export function claimAtMost(
   claiming: Claiming,
   countMax: number,
   claim: Claim,

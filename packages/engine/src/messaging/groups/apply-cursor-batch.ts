@@ -7,7 +7,7 @@ import type { CursorsCompleteEffect, CursorsLeaseEffect } from '@queen-ts/protoc
 import { groupByNumber, partitionRowByNumber } from '../../state/invariants.ts';
 import { PREFETCH_ROWS, prefetchNumbered } from '../../state/prefetch.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { arm, forgetLease, noteLeased } from '../../state/readiness.ts';
+import { arm, countSlot, forgetLease, noteLeased } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { DeliveryNotes } from '../delivery-notes/state.ts';
 
@@ -19,6 +19,7 @@ export function applyCursorsLease(state: State, effect: CursorsLeaseEffect): voi
   const group = touchGroup(state, effect.group);
   const terms = { group: group.number, leaseId, leaseExpiresUs, leasedUs: nowUs, worker };
   const lease = deliveries.leases.open(terms);
+  const joinsPool = group.seat !== undefined && state.leaseEnds.has(lease);
   let messages = 0;
   for (let i = 0; i < partitions.length; i += 1) {
     prefetchAt(state, group, partitions, i);
@@ -33,6 +34,7 @@ export function applyCursorsLease(state: State, effect: CursorsLeaseEffect): voi
       toExclusive <= state.partitions.tail.get(partitionRow);
     if (!isValid) throw mismatch(group, partitions[i]!, from);
     deliveries.addFirstAttempt(row, lease, from, toExclusive);
+    if (joinsPool) countSlot(state, row, group, 1);
     messages += toExclusive - from;
   }
   noteLeased(state, lease, group, partitions.length, messages);

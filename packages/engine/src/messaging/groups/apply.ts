@@ -30,10 +30,14 @@ export function applyGroupPut(state: State, effect: GroupPutEffect): void {
   if (!effect.registered || effect.conflation !== group.conflation) unwatchGroup(group);
   group.isRegistered = effect.registered;
   group.registeredUs = effect.registeredUs;
+  state.groupPuts += 1;
   group.mode = effect.mode;
   group.fromUs = effect.fromUs;
   group.conflation = effect.conflation;
-  if (!effect.registered) group.clearReady();
+  if (!effect.registered) {
+    group.seat?.dissolve();
+    group.clearReady();
+  }
   if (isWalking || !effect.registered) state.totals.afterSubscription(group);
   if (isWalking) startWalk(state, group);
 }
@@ -45,6 +49,7 @@ export function applyGroupDelete(state: State, effect: GroupDeleteEffect): void 
     group.cursors === 0 && group.deadLetters === 0,
     () => `group ${effect.group} has ${group.cursors} cursors, ${group.deadLetters} dead letters`,
   );
+  group.seat?.dissolve();
   state.draining.delete(group);
   unwatchGroup(group);
   group.queue.removeGroup(group);

@@ -6,7 +6,7 @@ import { EXIT } from '@queen-ts/protocol';
 import type { HandoutPutEffect, HandoutResetEffect, HandoutSettleEffect } from '@queen-ts/protocol';
 import { groupByNumber, partitionRowByNumber } from '../../state/invariants.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { arm, countLeased, noteHandout, noteLost } from '../../state/readiness.ts';
+import { arm, noteHandout, noteLost, setHandoutLeased } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { CHANGE } from '../../state/totals/partition-tally.ts';
 
@@ -111,7 +111,7 @@ export function dropHandouts(
 
 function dropHandout(state: State, group: GroupState, row: number): void {
   state.handoutEnds.cancel(row);
-  countLeased(state, group, state.handouts.setLeased(row, false));
+  setHandoutLeased(state, row, group, false);
   state.handouts.remove(row);
   group.handouts -= 1;
 }

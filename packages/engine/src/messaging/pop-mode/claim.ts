@@ -295,7 +295,8 @@ function roomFor(
   if (!command.autoAck && leased >= maxInFlight) return nothing('inflight_cap');
   if (shareWorkers > 0 && !mayShare(context, cursorRow, shareWorkers, command.shared?.worker)) {
     const ordinal = state.partitions.ordinal.get(row);
-    if (group.isRegistered && ordinal < group.walkFrom) claiming.passedOver.push([group, ordinal]);
+    if (group.isRegistered && (ordinal < group.walkFrom || group.seat?.isActive))
+      claiming.passedOver.push([group, ordinal]);
     return nothing('share_limit');
   }
   const messages = command.autoAck ? Infinity : maxInFlight - leased;

@@ -21,6 +21,7 @@ export function startClaiming({ limits }: PlanContext, command: PopCommand): Cla
     partitionsLeft: command.partitions > 0 ? command.partitions : Infinity,
     bytesLeft: limits.popBytesMax,
     scansLeft: limits.partitionsScannedMax,
+    holdsSlots: false,
     messageCount: 0,
     heldUntilUs: 0,
     isConflating: false,

@@ -4,6 +4,7 @@
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
+import { chargeWork } from '../../state/work.ts';
 import { mayClaim } from './claim.ts';
 import type { Claiming } from './claiming.ts';
 import { deferCold, prefetchSweep } from './cold.ts';
@@ -45,12 +46,12 @@ export class Candidates {
       if (group.walkFrom < partitions.end) claiming.scansLeft -= walk(state, group);
       if (!group.mayHaveWork) return 0;
       if (claiming.scansLeft <= 0 || state.blocks.waits.isStalled || !letters.hasRoom)
-        return this.#cut();
+        return cutPop(state, claiming, group);
       const hasRing = group.ready.size > 0 && (this.#deferralsLeft > 0 || group.coldCount === 0);
       const isCold = group.coldCount > 0 && (!hasRing || group.cold!.hasTurn);
       if (!isCold && !hasRing) continue;
       const row = isCold ? this.#takeCold() : this.#takeWarm();
-      if (this.#isLoading) return this.#cut();
+      if (this.#isLoading) return cutPop(state, claiming, group);
       if (row === 0) continue;
       if (group.cold !== undefined) group.cold.hasTurn = !isCold;
       return row;
@@ -80,28 +81,33 @@ export class Candidates {
     group.ready.unreserve(partitions.ordinal.get(row));
     return row;
   }
-
-  /** Ends the pop with partitions left, and wakes the pops that wait. */
-  #cut(): 0 {
-    const { state } = this.#context;
-    this.#claiming.isCut = true;
-    if (state.isSignalling) state.signals.armed(this.#group.number, 0);
-    return 0;
-  }
 }
 
-/** Examines the group's next few partitions, and adds those with messages to its ring. Returns how many had none. */
-export function walk(state: State, group: GroupState): number {
+/** Ends a pop with partitions left, and wakes the pops that wait. */
+export function cutPop(state: State, claiming: Claiming, group: GroupState): 0 {
+  claiming.isCut = true;
+  if (state.isSignalling) state.signals.armed(group.number, 0);
+  return 0;
+}
+
+/** Examines the group's next few partitions, and adds those with messages to its ring or its pool. Returns how many had none. */
+export function walk(
+  state: State,
+  group: GroupState,
+  steps: number = group.ready.size === 0 ? WALK_STEPS.EMPTY : WALK_STEPS.BUSY,
+): number {
   const { partitions } = group.queue;
   const from = group.walkFrom;
-  const steps = group.ready.size === 0 ? WALK_STEPS.EMPTY : WALK_STEPS.BUSY;
+  const seat = group.seat?.isActive ? group.seat : undefined;
   const toExclusive = Math.min(from + steps, partitions.end);
   group.walkFrom = toExclusive;
   let missed = 0;
   for (let ordinal = from; ordinal < toExclusive; ordinal += 1) {
     const row = partitions.row(ordinal);
-    if (row !== 0 && mayClaim(state, group, row)) group.ready.push(ordinal);
-    else missed += 1;
+    if (row === 0 || !mayClaim(state, group, row)) missed += 1;
+    else if (seat === undefined) group.ready.push(ordinal);
+    else seat.offer(ordinal);
   }
+  if (seat !== undefined) chargeWork(state, (toExclusive - from) / 2);
   return missed;
 }

@@ -215,7 +215,8 @@ function blockedBy(state: State, group: GroupState, cursorRow: number): EmptyRea
  */
 function leaveForeign(state: State, claiming: Claiming, { group, row }: ClaimTarget): EmptyReason {
   const ordinal = state.partitions.ordinal.get(row);
-  if (group.isRegistered && ordinal < group.walkFrom) group.ready.push(ordinal);
+  if (group.seat?.isActive) group.seat.offer(ordinal);
+  else if (group.isRegistered && ordinal < group.walkFrom) group.ready.push(ordinal);
   claiming.isForeign = true;
   claiming.partitionsLeft = 0;
   return 'empty';

@@ -20,6 +20,8 @@ export interface Claiming {
   bytesLeft: number;
   /** The scans that are left. A scan is a look at a partition that has nothing to claim. */
   scansLeft: number;
+  /** Whether a claim has taken slots that a pool limits. */
+  holdsSlots: boolean;
   /** Whether the pop ended because it ran out of scans. */
   isCut: boolean;
   messageCount: number;

@@ -16,10 +16,26 @@ const LOOK_AHEAD = 16;
 /** A pop that has claimed something cannot wait. It reads so small a rest synchronously, instead of leaving it out. */
 const SMALL_REST = { PARTITIONS: 16, MESSAGES: 256 } as const;
 
+/** Whether a group's next message in a partition is in a segment. */
+export function isColdFor(state: State, group: GroupState, row: number): boolean {
+  return (
+    state.payload.stored !== undefined && state.blocks.isCold(row, nextOffset(state, group, row))
+  );
+}
+
+/** Requests what a pop may take from a partition. Returns whether that is in memory. */
+export function prefetchNext(
+  state: State,
+  claiming: Claiming,
+  group: GroupState,
+  row: number,
+): boolean {
+  return prefetchPartition(state, claiming, row, nextOffset(state, group, row));
+}
+
 /** Moves a ready partition to the group's sweep if its next message is in a segment. Returns whether it did. */
 export function deferCold(state: State, group: GroupState, row: number): boolean {
-  if (state.payload.stored === undefined) return false;
-  const isCold = state.blocks.isCold(row, nextOffset(state, group, row));
+  const isCold = isColdFor(state, group, row);
   if (isCold) (group.cold ??= new ColdSweep()).partitions.add(state.partitions.number.get(row));
   return isCold;
 }

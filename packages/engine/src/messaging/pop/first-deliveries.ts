@@ -104,6 +104,11 @@ export class FirstDeliveries {
     return jobs.fittingEnd({ group: this.#group, row }, from, wanted, { bytes });
   }
 
+  /** The partitions whose lease {@link finish} will write. */
+  get pendingLeases(): number {
+    return this.#partitions.length;
+  }
+
   /** Emits and applies the claims. Call it once, at the end. */
   finish(): void {
     this.#completions.flush();

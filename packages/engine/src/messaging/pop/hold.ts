@@ -3,7 +3,9 @@
 
 import type { PopCommand } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import type { Member } from '../../state/pools/pool.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
 import { holdOf } from '../flow-control/throttle.ts';
 import { countVisible } from './claim.ts';
 import { walk } from './candidates.ts';
@@ -43,6 +45,7 @@ function countClaimable(
     walk(state, group);
     walked += group.walkFrom - from;
   }
+  if (group.seat?.isActive) return countInPool(state, group.seat as Member, { batch, partitions });
   const { size } = group.ready;
   if (size > SCANNED_MAX || group.coldCount > 0) return batch;
   let count = 0;
@@ -58,4 +61,26 @@ function countClaimable(
     count += visible;
   }
   return Math.min(count, batch);
+}
+
+function countInPool(
+  state: State,
+  member: Member,
+  { batch, partitions }: Pick<PopCommand, 'batch' | 'partitions'>,
+): number {
+  const { group } = member;
+  if (member.readyCount > SCANNED_MAX || member.heldBy !== undefined) return batch;
+  const counts = Array.from(member.ordinals(), (ordinal) =>
+    countVisible(state, {
+      queue: group.queue,
+      group,
+      row: group.queue.partitions.row(ordinal),
+      seed: undefined,
+    }),
+  );
+  const taken = counts.filter((it) => it > 0).slice(0, partitions > 0 ? partitions : undefined);
+  return Math.min(
+    batch,
+    taken.reduce((a, b) => a + b, 0),
+  );
 }

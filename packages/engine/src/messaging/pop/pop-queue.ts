@@ -6,6 +6,8 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { claimWithinLimits, holdOf, isPartitionWaiting } from '../flow-control/throttle.ts';
 import { ensureRegistered, isCrowded } from '../groups/create.ts';
+import { claimFlows } from '../pools/claim.ts';
+import { memberOf } from '../pools/members.ts';
 import { problemOf } from '../pop-mode/claim.ts';
 import { limitForGroup, mayClaimMore } from './budget.ts';
 import { Candidates } from './candidates.ts';
@@ -66,26 +68,42 @@ function claimReady(
   claiming: Claiming,
   group: GroupState,
 ): EmptyReason | undefined {
-  const { state } = context;
-  const { queue } = group;
+  const member = memberOf(context.state, group);
+  if (member !== undefined)
+    return claimFlows(context, claiming, member, (firsts, row) =>
+      claimRow(context, claiming, firsts, group, row),
+    );
   const firsts = new FirstDeliveries(context, claiming, group);
   const candidates = new Candidates(context, claiming, group);
   let found: EmptyReason | undefined;
   while (mayClaimMore(claiming)) {
     const row = candidates.next();
     if (row === 0) break;
-    const readsBefore = state.blocks.reads;
-    const reason = firsts.claim(row, undefined)
-      ? undefined
-      : claimPartition(context, claiming, { queue, group, row, seed: undefined });
-    claiming.scansLeft -= (state.blocks.reads - readsBefore) * SCANS_PER_READ;
-    claiming.scansLeft -= Math.floor(queue.groups.length / GROUPS_PER_SCAN);
-    if (reason === undefined) continue;
-    claiming.scansLeft -= 1;
-    if (reason !== 'empty') found = reason;
+    const reason = claimRow(context, claiming, firsts, group, row);
+    if (reason !== undefined && reason !== 'empty') found = reason;
   }
   firsts.finish();
   return found;
+}
+
+/** Claims from one ready partition, and charges the pop for the search. */
+function claimRow(
+  context: PlanContext,
+  claiming: Claiming,
+  firsts: FirstDeliveries,
+  group: GroupState,
+  row: number,
+): EmptyReason | undefined {
+  const { blocks } = context.state;
+  const { queue } = group;
+  const readsBefore = blocks.reads;
+  const reason = firsts.claim(row, undefined)
+    ? undefined
+    : claimPartition(context, claiming, { queue, group, row, seed: undefined });
+  claiming.scansLeft -= (blocks.reads - readsBefore) * SCANS_PER_READ;
+  claiming.scansLeft -= Math.floor(queue.groups.length / GROUPS_PER_SCAN);
+  if (reason !== undefined) claiming.scansLeft -= 1;
+  return reason;
 }
 
 /** Whether the request is invalid for this group. The pop may still claim from other queues. */
@@ -108,6 +126,7 @@ export function countBlocked(group: GroupState, reason: EmptyReason): void {
 export function standingReason({ state, capped }: PlanContext, group: GroupState): EmptyReason {
   const hold = holdOf(state, group);
   if (hold !== undefined) return hold;
+  if (group.seat?.heldBy !== undefined) return group.seat.heldBy;
   if (isPartitionWaiting(state, group)) return 'rate_limit';
   if (group.leases > 0) return 'leased';
   if (group.backoffs > 0 && !group.isPopMode) return 'delayed';

@@ -19,6 +19,8 @@ import {
   seedOfCall,
   tooManyGroups,
 } from '../groups/create.ts';
+import { claimPinnedInPool } from '../pools/claim.ts';
+import { memberOf } from '../pools/members.ts';
 import { recallAttempt, receiptsOf } from '../pop-mode/recall.ts';
 import { ensureQueue, refuseNewQueue } from '../queues/create.ts';
 import { withAttempts } from './attempts.ts';
@@ -62,7 +64,8 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   }
   if (claiming.isForeign && claiming.claims.length === 0) return foreignKey();
   if (claiming.isCrowded && claiming.claims.length === 0) return tooManyGroups(context);
-  const outcome = withFilter(claiming, withAttempts(context.state, outcomeOf(claiming)));
+  let outcome = withFilter(claiming, withAttempts(context.state, outcomeOf(claiming)));
+  if (claiming.holdsSlots) outcome = { ...outcome, holdsSlots: true };
   const { pause } = claiming;
   if (pause !== undefined && outcome.emptyReason === 'paused') return { ...outcome, pause };
   const receipts = receiptsOf(context.state, claiming.claims);
@@ -182,6 +185,11 @@ function claimPinned(
   claiming: Claiming,
   target: ClaimTarget,
 ): EmptyReason | undefined {
+  const member = memberOf(context.state, target.group);
+  if (member !== undefined)
+    return claimPinnedInPool(context, claiming, { member, row: target.row }, (firsts, row) =>
+      firsts.claim(row, target.seed) ? undefined : claimPartition(context, claiming, target),
+    );
   const firsts = new FirstDeliveries(context, claiming, target.group);
   if (!firsts.claim(target.row, target.seed)) return claimPartition(context, claiming, target);
   firsts.finish();

@@ -20,6 +20,8 @@ import { noNumberLeft, PARTITIONS_FULL } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
 import { laneDemandOf } from '../lanes/demand.ts';
+import { markPriority, urgentOf } from '../pools/priorities.ts';
+import type { Urgent } from '../pools/priorities.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../queues/create.ts';
 import { Appender, NextBlock } from './appender.ts';
 import { markDirect } from './direct-messages.ts';
@@ -71,6 +73,8 @@ function storeGroups(
 ): PushOutcome {
   const plan = new PushPlan(context, command, !isCharged, isStoredWhole(context, command));
   const appender = new Appender(context, plan);
+  const { priorities } = command;
+  const urgent: Urgent[] | undefined = priorities && [];
   while (plan.nextGroup()) {
     const refusal =
       refusalOf(context, plan, 0) ??
@@ -78,13 +82,18 @@ function storeGroups(
     if (refusal !== undefined) plan.refuse(refusal);
     else {
       const row = plan.row === 0 ? createPartition(context, plan) : plan.row;
-      plan.accept(appender.append(row));
+      const offset = appender.append(row);
+      plan.accept(offset);
+      urgent?.push(
+        ...urgentOf(priorities!, plan.survivors.subarray(0, plan.count), { row, offset }),
+      );
       if (plan.storesCondition) keepOffset(context, row);
       const queue = plan.queues[plan.queuePosition];
       if (queue?.routing?.route !== undefined) markDirect(context, command, queue, row);
     }
   }
   appender.finish();
+  if (urgent !== undefined) for (const message of urgent) markPriority(context, message);
   const delayedCount = plan.delayed?.store() ?? 0;
   if (isCharged) context.quotas.chargeMessages(context, plan.stored + delayedCount);
   applyClientIds(command, plan);

@@ -16,6 +16,7 @@ export interface SingleMessage {
   readonly producerSub: string | null;
   /** `SEALING` of the payload. */
   readonly sealing: number;
+  readonly priority?: number | undefined;
 }
 
 /** The command that the receiving node would have prepared for the message. */
@@ -51,6 +52,7 @@ export function singlePush({ state, slab }: PlanContext, message: SingleMessage)
     idBase: message.messageId,
     producerSub: message.producerSub,
     sealings,
+    ...(message.priority ? { priorities: Uint8Array.of(message.priority) } : undefined),
     madeBy: 'engine',
   };
 }

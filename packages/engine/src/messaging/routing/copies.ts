@@ -23,6 +23,8 @@ export class Copies {
   readonly #items: number[] = [];
   readonly #ids: number[] = [];
   readonly #traceIds: number[] = [];
+  /** By position, with holes. */
+  readonly #priorities: number[] = [];
   readonly #originalOffsets: number[] | undefined;
   /** The positions of the items, by the name of their partition. */
   readonly #partitions = new Map<string, number[]>();
@@ -62,6 +64,11 @@ export class Copies {
     if (positions === undefined) this.#partitions.set(partition, [this.count]);
     else positions.push(this.count);
     this.count += 1;
+  }
+
+  /** Gives the latest copy a priority. */
+  prioritize(priority: number): void {
+    if (priority > 0) this.#priorities[this.count - 1] = priority;
   }
 
   /** Call it once. */
@@ -105,6 +112,9 @@ export class Copies {
       sealings: Uint8Array.of(this.#sealing),
       hasHeaders: true,
       originalOffsets: this.#originalOffsets,
+      ...(this.#priorities.length > 0 && {
+        priorities: Uint8Array.from({ length: this.count }, (_, i) => this.#priorities[i] ?? 0),
+      }),
       madeBy: 'route',
     };
   }

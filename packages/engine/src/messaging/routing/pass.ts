@@ -18,6 +18,7 @@ import {
   SINCE_VERSION,
 } from '@queen-ts/protocol/internal';
 import type { LogPosition } from '@queen-ts/protocol/internal';
+import { Priorities } from '../../state/pools/priorities.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import {
@@ -224,6 +225,7 @@ export class Pass {
     const rule = ruleFor(reader.route, source, append, message.ordinal);
     try {
       const partition = rule?.matches(message) === true ? this.#copy(reader, rule) : undefined;
+      if (source.priorityCount > 0 && partition !== undefined) this.#passPriority(reader, append);
       if (source.jobCount > 0) this.#noteJob(reader, append, partition);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
@@ -231,6 +233,14 @@ export class Pass {
       if (!this.#storeFor(reader)) return;
       this.#leave(reader, error.message, progressAt(append, message.ordinal));
     }
+  }
+
+  /** A copy gets the priority that its partition has for a group that has yet to pass the original. */
+  #passPriority({ copies }: Reader, { partition }: Append): void {
+    const { block, ordinal } = this.#message;
+    const priorities = this.#context.state.feature(Priorities);
+    copies!.prioritize(priorities.from(partition, block.baseOffset + ordinal));
+    this.#budget.left -= JOB_COST_BYTES;
   }
 
   /** @param partition that of the copy which the reader has just got, if any. */

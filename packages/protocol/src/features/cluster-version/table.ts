@@ -84,6 +84,7 @@ export const SINCE_VERSION = {
   parkedTimers: 7,
   assignmentEpochs: 7,
   missingDependencies: 7,
+  pools: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

@@ -23,6 +23,8 @@ export interface JobItem {
   readonly transactionId: string | undefined;
   readonly key: string | undefined;
   readonly delayUs: number;
+  /** From 1 to 9. */
+  readonly priority?: number | undefined;
   readonly dependsOn: readonly string[];
   /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
   readonly missingDependency?: 'fail';

@@ -20,6 +20,7 @@ import type { Findings } from '../../input/warning.ts';
 import { DEFAULT_PARTITION } from '../../limits.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { KV_LIMITS } from '../kv/feature.ts';
+import { priorityOf } from '../pools/priority.ts';
 import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';
 import { JOB_LIMITS, isJobId } from './convention.ts';
@@ -40,6 +41,7 @@ const FIELDS = new FieldNames([
   'missingDependency',
   'ttlSeconds',
   'keepSeconds',
+  'priority',
 ]);
 
 type Name = (typeof FIELDS.names)[number];
@@ -128,6 +130,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     transactionId: keyIn(sent, 'transactionId'),
     key: keyIn(sent, 'key'),
     delayUs,
+    priority: priorityOf(sent),
     dependsOn,
     ...missingDependencyIn(sent),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? 7 * DAY_SECONDS,

@@ -21,6 +21,8 @@ export interface ScheduleOperation extends TimerAddress {
   readonly partition: string;
   /** >= 0. */
   readonly delayUs: number;
+  /** From 1 to 9. */
+  readonly priority?: number | undefined;
   /** The transaction id of the message; undefined for its message id. */
   readonly txn: string | undefined;
   /** In their stored form; empty without any. */

@@ -19,6 +19,7 @@ import { shown } from '../../json/shown.ts';
 import { stringAt } from '../../json/strings.ts';
 import { DEFAULT_PARTITION } from '../../limits.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
+import { priorityOf } from '../pools/priority.ts';
 import { decodeBase64 } from './base64.ts';
 import type { ScheduleOperation, TimerAddress, TimerOperation, TimersCommand } from './feature.ts';
 
@@ -57,6 +58,7 @@ const FIELDS = new FieldNames([
   'payloadZstd',
   'encrypted',
   'headers',
+  'priority',
 ]);
 
 type Field = (typeof FIELDS.names)[number];
@@ -227,6 +229,7 @@ class OperationReader {
       partition,
       txn,
       delayUs: this.#delayUs(),
+      priority: priorityOf(this.#sent),
       headers: this.#headers(),
       payload: this.#payload(),
       sealing: SEALING.NONE,

@@ -18,7 +18,7 @@ export const FLOW_LIMITS = {
   reasonLengthMax: 256,
 } as const;
 
-const RATE = field.struct({ count: field.uint, perMs: field.uint, burst: field.uint });
+export const RATE = field.struct({ count: field.uint, perMs: field.uint, burst: field.uint });
 
 /** A token bucket that holds `burst` deliveries and gains `count` every `perMs`. All three are at least 1. */
 export type Rate = ReturnType<typeof RATE.load>;
@@ -32,7 +32,7 @@ const LIMITS = field.struct({
 /** The limits of one group in one queue. Undefined means unlimited. */
 export type GroupLimits = ReturnType<typeof LIMITS.load>;
 
-const PAUSE = field.struct({
+export const PAUSE = field.struct({
   sinceUs: field.uint,
   /** Undefined for a pause that lasts until it is resumed. */
   untilUs: field.optional(field.uint),

@@ -76,6 +76,7 @@ export function* renderPop(
     (conflation ? ',"conflation":true' : '') +
     (conflationConflict ? ',"conflationConflict":true' : '') +
     (filtered ? ',"filtered":true' : '') +
+    (outcome.holdsSlots ? ',"holdsSlots":true' : '') +
     (autopilot ? `,"autopilot":${JSON.stringify(autopilot)}` : '') +
     (mode === undefined ? '' : `,"mode":"${mode}"`);
   writer.json(`],"partitionsClaimed":${claims.length}${flags}}`);

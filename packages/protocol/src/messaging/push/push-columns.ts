@@ -76,6 +76,8 @@ export class PushColumns {
   delays: ItemDelays | undefined = undefined;
   /** Undefined while no item had an `expectedOffset`. */
   conditions: ItemConditions | undefined = undefined;
+  /** By position, with holes. Undefined while no item had a priority above 0. */
+  priorities: number[] | undefined = undefined;
   /** The first item that is well-formed but no valid item. */
   problem: Refused | undefined = undefined;
   /** Returns the path of the item at a position, for error messages. */
@@ -95,6 +97,7 @@ export class PushColumns {
     this.headers = undefined;
     this.delays = undefined;
     this.conditions = undefined;
+    this.priorities = undefined;
     this.placeOf = placeInItems;
     this.groups.clear();
     this.#queueTable.clear();

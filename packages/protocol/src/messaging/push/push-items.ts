@@ -17,6 +17,7 @@ import { ItemConditions, readOffset } from './item-conditions.ts';
 import { ItemDelays } from './item-delays.ts';
 import { ItemHeaders } from './item-headers.ts';
 import { PushColumns, tooManyItems } from './push-columns.ts';
+import { readPriority } from '../../features/pools/priority.ts';
 import type { PushItemsContext } from './push-columns.ts';
 
 /** Members of an item that mean something; the numbers index the span columns below. */
@@ -30,6 +31,7 @@ const FIELD = {
   DELAY_MS: 6,
   DELIVER_AT: 7,
   EXPECTED_OFFSET: 8,
+  PRIORITY: 9,
 } as const;
 const FIELD_NAMES = [
   'queue',
@@ -41,6 +43,7 @@ const FIELD_NAMES = [
   'delayMs',
   'deliverAt',
   'expectedOffset',
+  'priority',
 ];
 const FIELD_SET = new NameSet(FIELD_NAMES);
 
@@ -165,10 +168,18 @@ export class PushItems extends PushColumns {
     const hasDelay = starts[FIELD.DELAY_MS] !== ABSENT || starts[FIELD.DELIVER_AT] !== ABSENT;
     if (hasDelay && !this.#keepDelay(context)) return;
     if (starts[FIELD.EXPECTED_OFFSET] !== ABSENT && !this.#keepCondition()) return;
+    if (starts[FIELD.PRIORITY] !== ABSENT) this.#keepPriority();
     this.count = position + 1;
     let field = FIELD.PAYLOAD + 1;
     while (field < starts.length && starts[field] === ABSENT) field += 1;
     this.#isAfterPlain = field === starts.length && context.keepsTraceIds !== true;
+  }
+
+  #keepPriority(): void {
+    const { scanner } = this;
+    if (this.#spans.isNone(scanner.bytes, FIELD.PRIORITY)) return;
+    const priority = readPriority(this.#spans.name(scanner.bytes, FIELD.PRIORITY) ?? '', scanner);
+    if (priority > 0) (this.priorities ??= [])[this.count] = priority;
   }
 
   /** False, with a problem, when the expected offset is invalid. */

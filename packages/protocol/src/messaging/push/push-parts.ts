@@ -160,6 +160,9 @@ function partOf(
     ...(push.expectedOffsets && {
       expectedOffsets: Float64Array.from(positions, (it) => push.expectedOffsets![it]!),
     }),
+    ...(push.priorities && {
+      priorities: Uint8Array.from(positions, (it) => push.priorities![it]!),
+    }),
     ...(push.hasHeaders && { hasHeaders: true }),
   };
   return { command, positions };

@@ -194,7 +194,8 @@ export function pushCommandOf(
   items: PushColumns,
   { mintIds, producerSub }: Pick<PushContext, 'mintIds' | 'producerSub'>,
 ): PushCommand {
-  const { clientIds, conditions, count, headers, queues, scanner, slab, traceIds } = items;
+  const { clientIds, conditions, count, headers, priorities, queues, scanner, slab, traceIds } =
+    items;
   const { groupColumns, order } = orderByGroup(items);
   const delays = items.delays?.column(count);
   const command: PushCommand = {
@@ -212,6 +213,9 @@ export function pushCommandOf(
     ...(clientIds !== undefined && { clientIds }),
     ...(delays !== undefined && { delays }),
     ...(conditions !== undefined && { expectedOffsets: conditions.column(count, slab) }),
+    ...(priorities !== undefined && {
+      priorities: Uint8Array.from({ length: count }, (_, i) => priorities[i] ?? 0),
+    }),
     ...(traceIds !== undefined && { traceIds: traceIds.slice(0, count * ID_WORDS) }),
   };
   if (headers === undefined || headers.isEmpty) return command;

@@ -142,7 +142,8 @@ export function readLimits(body: Uint8Array): CommandOf<'setLimits'>['limits'] {
   };
 }
 
-function rateOf(name: string, sent: z.infer<typeof LimitsBody>['rate']): Rate | undefined {
+/** Checks a rate. `name` is its field, for the error. */
+export function rateOf(name: string, sent: z.infer<typeof LimitsBody>['rate']): Rate | undefined {
   if (sent == null) return undefined;
   const { count, perMs } = sent;
   const burst = sent.burst ?? count;

@@ -7,10 +7,10 @@ import type { NamedSchemas } from '../route.ts';
 
 const Deliveries = z.int().min(1).max(FLOW_LIMITS.countMax);
 const Period = z.int().min(1).max(FLOW_LIMITS.periodMsMax);
-const InFlight = z.int().min(1).max(FLOW_LIMITS.inFlightMax);
+export const InFlight = z.int().min(1).max(FLOW_LIMITS.inFlightMax);
 
 // Bodies are strict: a misspelt name would otherwise remove a limit, or make a timed pause last for good.
-const SentRate = z.strictObject({
+export const SentRate = z.strictObject({
   count: Deliveries.describe('Deliveries in each period.'),
   perMs: Period.describe('The period.'),
   burst: Deliveries.nullish().describe('Most deliveries at once; at most and by default `count`.'),
@@ -58,7 +58,7 @@ export const Pause = z
   })
   .describe('Who paused a queue, group or partition, when and why.');
 
-const Rate = z
+export const Rate = z
   .object({ count: Deliveries, perMs: Period, burst: Deliveries })
   .describe('`count` deliveries in `perMs`, and at most `burst` at once.');
 

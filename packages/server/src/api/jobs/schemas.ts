@@ -2,7 +2,7 @@
 
 import { JOB_LIMITS, JOB_STATES } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
-import { Count, Headers, Microseconds, Payload, SentHeaders } from '../fields.ts';
+import { Count, Headers, Microseconds, Payload, SentHeaders, SentPriority } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
 const State = z.enum(JOB_STATES);
@@ -32,6 +32,7 @@ export const JobSubmission = z.object({
     .nullish()
     .describe('While the queue has an open job with this key, that job is returned.'),
   delayMs: z.number().nullish(),
+  priority: SentPriority,
   dependsOn: z
     .array(z.string())
     .max(JOB_LIMITS.dependencies)

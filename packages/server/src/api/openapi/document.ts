@@ -117,6 +117,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   id: 'Id of the dead letter.',
   partitionId: 'Id of the partition, as UUID or as decimal number.',
   jobId: 'Id of the job.',
+  pool: 'Name of the pool.',
   timerKey: 'Key of the timer. It may contain slashes.',
   name: 'Name of the schedule.',
   keyId: 'Id of the key.',

@@ -14,6 +14,7 @@ import { pathSegment } from '../../http/request/target.ts';
 import { pauseBody } from '../flow-control/pause-text.ts';
 import { instant, partitionRow } from '../queues/queue-list.ts';
 import { capBody } from '../pop-mode/cap.ts';
+import { keyDetailBody } from '../pools/pools.ts';
 import { sentenceOf } from './sentence.ts';
 
 /** Position of the queue in `/api/v1/resources/queues/:queue/partitions`. */
@@ -127,6 +128,10 @@ function explanationBody(found: Explanation, calendar: Calendar): object {
     headOffset: found.headOffset,
     isSuspect: found.isSuspect === true || undefined,
     pause: pauseBody(found.pause, calendar) ?? undefined,
+    pool: found.pool && {
+      name: found.pool.name,
+      ...keyDetailBody(found.pool, found.pool.holders, calendar),
+    },
     lease:
       lease === undefined
         ? null

@@ -6,6 +6,7 @@ import { Count, Microseconds, Offset, PartitionId, Seconds, Uuid } from '../fiel
 import { Pause } from '../flow-control/schemas.ts';
 import { PartitionRow } from '../queues/schemas.ts';
 import { Cap, RetentionHold } from '../pop-mode/schemas.ts';
+import { PoolKeyDetail } from '../pools/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
 
 const Next = z.string().nullable().describe('`after` of the next page; null on the last page.');
@@ -62,6 +63,11 @@ export const Explanation = z
       .optional()
       .describe('The oldest pending message may have crashed a worker.'),
     pause: Pause.optional(),
+    pool: PoolKeyDetail.extend({ name: z.string() })
+      .optional()
+      .describe(
+        "The partition's key, if the group is in a pool. It has holders only while it is held back.",
+      ),
     lease: z
       .object({
         id: Uuid,

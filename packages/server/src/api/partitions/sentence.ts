@@ -2,6 +2,7 @@
 
 import { NO_CONSUMER_SECONDS } from '@queen-ts/engine';
 import type { Explanation, WaitReason } from '@queen-ts/engine';
+import { shown } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol/internal';
 import { capBody } from '../pop-mode/cap.ts';
 
@@ -46,18 +47,35 @@ const SENTENCES: Readonly<
 const SUSPECT =
   'The oldest message is a suspect: it may have crashed a worker, so it takes turns with other suspects.';
 
-/** The sentence for an explanation. Its only text from users is who paused. */
+/** The sentence for an explanation. Its only text from users is who paused, and the names of a pool and a key. */
 export function sentenceOf(explanation: Explanation, calendar: Calendar): string {
   const { reason, untilUs, cap, isSuspect } = explanation;
   // Without a receipt to wait for, the cap is the whole reason.
   const isOnlyCap = cap !== undefined && reason === 'receipts' && untilUs === 0;
   return [
-    !isOnlyCap && SENTENCES[reason](explanation, calendar.formatMs(untilUs), calendar),
+    explanation.isHeldByPool
+      ? poolSentence(explanation.pool!, untilUs > 0 ? calendar.formatMs(untilUs) : 'it is resumed')
+      : !isOnlyCap && SENTENCES[reason](explanation, calendar.formatMs(untilUs), calendar),
     cap && capBody(cap).explanation,
     isSuspect && SUSPECT,
   ]
     .filter(Boolean)
     .join(' ');
+}
+
+function poolSentence(
+  { name, key, heldBy, slots, concurrency, rate }: NonNullable<Explanation['pool']>,
+  until: string,
+): string {
+  const pool = `pool ${shown(name)}`;
+  const subject = `The key ${shown(key)} of ${pool}`;
+  return {
+    paused: `${subject} is paused, so nothing is delivered until ${until}.`,
+    concurrency: `${subject} holds ${slots} of its ${concurrency} slots; the next message is delivered when a worker frees one.`,
+    rate: `${subject} has reached its rate of ${rate?.count} in ${rate?.perMs} ms.`,
+    totalConcurrency: `All slots of ${pool} are taken; the key ${shown(key)} holds ${slots} of them.`,
+    totalRate: `The ${pool} has reached its total rate.`,
+  }[heldBy!];
 }
 
 function messages(count: number): string {

@@ -86,6 +86,10 @@ export const PopAnswer = z.object({
       'The messages that have failed before, or have no retry left. All others are at attempt 1.',
     ),
   filtered: z.literal(true).optional(),
+  holdsSlots: z
+    .literal(true)
+    .optional()
+    .describe('The leases take slots that a pool limits, so a worker should not prefetch.'),
   conflation: z.literal(true).optional(),
   conflationConflict: z
     .literal(true)

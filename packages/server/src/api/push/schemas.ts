@@ -4,7 +4,7 @@
 import { ERRORS } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import { z } from 'zod';
-import { Count, Milliseconds, Offset, SentHeaders, Uuid } from '../fields.ts';
+import { Count, Milliseconds, Offset, SentHeaders, SentPriority, Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
 /** A value that may be anything but must be there. */
@@ -25,6 +25,7 @@ export const PushItem = z.object({
       'Identifies the message in its partition; a duplicate is not stored again. Generated if omitted.',
     ),
   headers: SentHeaders,
+  priority: SentPriority,
   expectedOffset: Offset.nullish().describe(
     'The offset that the message must get: 0 in a new partition. Otherwise nothing is stored in its partition. Not with a delay.',
   ),

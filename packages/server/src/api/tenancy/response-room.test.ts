@@ -19,7 +19,7 @@ const WITHOUT_CASE =
   listInFlight showGroupLimits listFlowControls findEntity findPartitions listTraceNames findOffsets countJobs
   listTimerQueues showSchedule listStreamQueries kvGet kvNamespaces ephemeralQueues ephemeralDepth showStatus
   listQueueStatus showStatusAnalytics showHistory showQueueRates listConsumers showQueueOps showQueueLag
-  showDlqSignatures stateBudget`.split(/\s+/);
+  showDlqSignatures stateBudget getPool getPoolKey`.split(/\s+/);
 
 /** An engine without a log has no feed. */
 const NEEDS_LOG = 'feed';

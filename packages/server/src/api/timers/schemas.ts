@@ -1,7 +1,7 @@
 // Bodies of the timer routes. The protocol package reads the requests; these schemas describe them.
 
 import { z } from 'zod';
-import { Count, Headers, Microseconds, SentHeaders, Uuid } from '../fields.ts';
+import { Count, Headers, Microseconds, SentHeaders, Uuid, SentPriority } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
 const address = {
@@ -19,6 +19,7 @@ export const TimerOperation = z.union([
     partition: z.string().nullish().describe('Absent, null and "" mean `Default`.'),
     txn: z.string().nullish().describe('The transaction id of the message. Default: its id.'),
     headers: SentHeaders,
+    priority: SentPriority,
     payloadZstd: z.boolean().nullish().describe('The JSON is compressed with Zstandard.'),
     encrypted: z.literal(false).nullish(),
   }),

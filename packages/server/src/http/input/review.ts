@@ -119,6 +119,13 @@ export class Review implements BodyReviewer {
     this.#repeated(field.name, `field ${field.name}${within(field.place)}`, 'last');
   }
 
+  invalidPriority({ place }: SentField): void {
+    if (this.#isNew('priority'))
+      this.#warnings.push(
+        ignoredValue(`priority${within(place)} is ignored: send a whole number from 0 to 9`),
+      );
+  }
+
   name(field: string, name: string): void {
     const warning = nameWarning(field, name);
     // What exists already must stay readable and removable, also in strict mode.

@@ -25,6 +25,10 @@ const CONSUMING = [
   'pausePartition',
   'retryGroup',
   'setLimits',
+  'setPool',
+  'setPoolKey',
+  'pausePoolKey',
+  'readPoolKeys',
   'repair',
   'subscribe',
   'configure',
@@ -50,7 +54,7 @@ const CONSUMING = [
 
 /** What each role may have the broker do. Everything else, a new command included, needs `admin`. */
 const ALLOWED = {
-  'read-only': ['kvRead'],
+  'read-only': ['kvRead', 'readPoolKeys'],
   'write-only': PRODUCING,
   'read-write': [...PRODUCING, ...CONSUMING],
 };

@@ -14,6 +14,7 @@ const PLAIN = {
   locks: ['locks', 'not [encrypted]'],
   trace: ['traces', '`data` is not encrypted'],
   pausePartition: ['limits-and-pauses', 'it is not encrypted'],
+  pausePoolKey: ['pools', 'it is not encrypted'],
   setPause: ['limits-and-pauses', 'it is not encrypted'],
   streamCycle: ['streams', 'State is not'],
 };

@@ -21,6 +21,7 @@ import {
 import type { Id128, PushCommand } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol/internal';
 import { jobIdIn, jobTransactionId } from '@queen-ts/protocol/internal';
+import { storedPriority } from '../../../messaging/pools/priorities.ts';
 import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { derivedId } from '../../../messaging/push/single-push.ts';
@@ -37,10 +38,17 @@ import { Jobs } from '../records/state.ts';
 import { JOB_ENDS } from '../sweep.ts';
 import { endJob, setSide, updateJob } from '../records/write.ts';
 
+/** What a held job keeps of its message. */
+export interface HeldMessage {
+  readonly producerSub: string | null;
+  readonly priority?: number | undefined;
+  readonly content: Uint8Array;
+}
+
 /** The push of some jobs' messages. The jobs of one queue are all sealed or all plain. */
 export function pushOfJobs(
   { state, slab }: PlanContext,
-  messages: readonly { readonly job: Job; readonly content: Uint8Array }[],
+  messages: readonly (Pick<HeldMessage, 'content' | 'priority'> & { readonly job: Job })[],
   idBase: Id128,
   producerSub: string | null,
 ): PushCommand {
@@ -94,6 +102,9 @@ export function pushOfJobs(
     idBase,
     producerSub,
     sealings: new Uint8Array(sealings),
+    ...(messages.some((it) => it.priority) && {
+      priorities: Uint8Array.from(messages, (it) => it.priority ?? 0),
+    }),
     hasHeaders: true,
     madeBy: 'engine',
   };
@@ -147,11 +158,14 @@ export function entryOfJob({ state, scope }: PlanContext, job: Job, offset: numb
 export function holdMessage(
   context: PlanContext,
   job: Job,
-  content: Uint8Array,
-  producerSub: string | null,
+  { content, producerSub, priority }: HeldMessage,
 ): void {
   const writer = new ByteWriter({ capacity: content.length + 16 });
-  writer.string(JSON.stringify(producerSub));
+  writer.string(
+    JSON.stringify(
+      storedPriority(context.state, priority) > 0 ? [producerSub, priority] : producerSub,
+    ),
+  );
   writer.raw(content);
   setSide(
     context,
@@ -161,15 +175,15 @@ export function holdMessage(
 }
 
 /** A copy of the message of a held job. */
-export function heldMessage(
-  state: State,
-  job: Job,
-): { readonly producerSub: string | null; readonly content: Uint8Array } {
+export function heldMessage(state: State, job: Job): HeldMessage {
   const row = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.MESSAGE, job.serial))!;
   const value = loadData(state, row.value);
   const reader = new ByteReader(value, 0, value.length);
+  const head = JSON.parse(reader.string()) as string | null | [string | null, number];
+  const [producerSub, priority] = Array.isArray(head) ? head : [head];
   return {
-    producerSub: JSON.parse(reader.string()) as string | null,
+    producerSub,
+    priority,
     content: cloneBytes(reader.raw(reader.remaining)),
   };
 }
@@ -177,7 +191,7 @@ export function heldMessage(
 /** Appends the message of a held job. Returns false if there is no room for it now. */
 export function releaseJob(context: PlanContext, job: Job): boolean {
   const { state } = context;
-  const { content, producerSub } = heldMessage(state, job);
+  const { content, producerSub, priority } = heldMessage(state, job);
   state.openBlocks.charge(content.length);
   return context.within({ access: { tenant: job.tenant } }, () => {
     const queue = context.scope.queueNamed(job.queue);
@@ -186,7 +200,12 @@ export function releaseJob(context: PlanContext, job: Job): boolean {
       return true;
     }
     chargeWork(state, partitionWork(queue));
-    const push = pushOfJobs(context, [{ job, content }], derivedId(context, job.id), producerSub);
+    const push = pushOfJobs(
+      context,
+      [{ job, content, priority }],
+      derivedId(context, job.id),
+      producerSub,
+    );
     const { statuses, offsets, errors } = planUnchargedPush(context, push);
     if (errors !== undefined) return false;
     if (statuses[0] === PUSH_STATUS.QUEUED)

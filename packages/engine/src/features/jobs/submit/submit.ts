@@ -103,7 +103,12 @@ export class Submission {
     context.quotas.chargeMessages(context, 1);
     if (job.state === 'failed') this.#store(item, job, {});
     else if (job.blockers + item.delayUs > 0) {
-      holdMessage(context, job, joinContent(item), this.#command.producerSub);
+      const { producerSub } = this.#command;
+      holdMessage(context, job, {
+        content: joinContent(item),
+        producerSub,
+        priority: item.priority,
+      });
       const places = [{ queue: queue.number, partition: 0, offset: job.serial }];
       this.#store(item, job, { places, dueUs: item.delayUs && state.nowUs + item.delayUs });
     } else {
@@ -119,7 +124,11 @@ export class Submission {
     this.#ready = [];
     this.#names.clear();
     const { idBase, producerSub } = this.#command;
-    const messages = ready.map(({ job, item }) => ({ job, content: joinContent(item) }));
+    const messages = ready.map(({ job, item }) => ({
+      job,
+      content: joinContent(item),
+      priority: item.priority,
+    }));
     const push = pushOfJobs(context, messages, idPlus(idBase, ready[0]!.position), producerSub);
     const { statuses, offsets, errors } = planUnchargedPush(context, push, {
       ignoresPartitionLimit: true,

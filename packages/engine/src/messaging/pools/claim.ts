@@ -1,0 +1,228 @@
+// Claims for a group of a pool: from its flows in their order, and within the limits of each key and of the total.
+
+import type { EmptyReason } from '@queen-ts/protocol';
+import type { PlanContext } from '../../state/plan-context.ts';
+import { TOTAL } from '../../state/pools/keys.ts';
+import type { Member, Room } from '../../state/pools/pool.ts';
+import { FLOW, OUTSIDE } from '../../state/pools/rows.ts';
+import { RunningPools } from '../../state/pools/running.ts';
+import { claimAtMost } from '../flow-control/throttle.ts';
+import { mayClaimMore } from '../pop/budget.ts';
+import { cutPop, walk } from '../pop/candidates.ts';
+import { mayClaim } from '../pop/claim.ts';
+import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
+import { isColdFor, prefetchNext } from '../pop/cold.ts';
+import { FirstDeliveries } from '../pop/first-deliveries.ts';
+
+/** The partitions that a pop walks before it claims, so that a small backlog is in fair order from the first pop on. */
+const WALKED_PER_POP = 2048;
+
+/** After a miss, so many more partitions of the flow are requested from the disk. */
+const LOOK_AHEAD = 64;
+
+/** The most flows that one pop passes because they wait for the disk. */
+const LOADING_MAX = 128;
+
+/** Claims from one partition. It returns why it found nothing. */
+type ClaimRow = (firsts: FirstDeliveries, row: number) => EmptyReason | undefined;
+
+/** Claims from ready partitions. Returns what held the last one back that had messages. */
+export function claimFlows(
+  context: PlanContext,
+  claiming: Claiming,
+  member: Member,
+  claimRow: ClaimRow,
+): EmptyReason | undefined {
+  context.state.feature(RunningPools).activate(member);
+  walk(context.state, member.group, WALKED_PER_POP);
+  const pop = new PoolPop(context, claiming, member, claimRow);
+  pop.claimSolo();
+  pop.claimInOrder();
+  return pop.finish();
+}
+
+/** Claims from the one partition that a pop names. */
+export function claimPinnedInPool(
+  context: PlanContext,
+  claiming: Claiming,
+  { member, row }: Pick<ClaimTarget, 'row'> & { readonly member: Member },
+  claimRow: ClaimRow,
+): EmptyReason | undefined {
+  const pop = new PoolPop(context, claiming, member, claimRow);
+  const before = claiming.claims.length;
+  if (!pop.claimNamed(row)) member.hasPinnedPop = true;
+  const reason = pop.finish();
+  return claiming.claims.length > before ? undefined : (reason ?? 'empty');
+}
+
+/** What one pop takes for one group. */
+class PoolPop {
+  readonly #context: PlanContext;
+  readonly #claiming: Claiming;
+  readonly #member: Member;
+  readonly #claimRow: ClaimRow;
+  readonly #firsts: FirstDeliveries;
+  readonly #slotsPerMessage: 0 | 1 | undefined;
+  readonly #loading: number[] = [];
+  #reason: EmptyReason | undefined;
+
+  constructor(context: PlanContext, claiming: Claiming, member: Member, claimRow: ClaimRow) {
+    this.#context = context;
+    this.#claiming = claiming;
+    this.#member = member;
+    this.#claimRow = claimRow;
+    this.#firsts = new FirstDeliveries(context, claiming, member.group);
+    this.#slotsPerMessage = claiming.command.autoAck ? 0 : member.group.isPopMode ? 1 : undefined;
+  }
+
+  /** A partition that must be delivered in a pop of its own goes first. */
+  claimSolo(): void {
+    const { group } = this.#member;
+    const { soloOrdinal, queue } = group;
+    if (soloOrdinal < 0 || this.#claiming.claims.length > 0 || !this.#context.letters.hasRoom)
+      return;
+    group.soloOrdinal = -1;
+    const row = soloOrdinal < queue.partitions.end ? queue.partitions.row(soloOrdinal) : 0;
+    if (row !== 0) this.claimNamed(row);
+  }
+
+  /** Returns false if the pool has refused it. */
+  claimNamed(row: number): boolean {
+    const member = this.#member;
+    // A partition without messages must not wait for room, and get it kept.
+    if (!mayClaim(this.#context.state, member.group, row) && this.#isIdle(row)) return true;
+    const key = member.keyOf(row, true);
+    const flow = member.flowOf(key, member.priorityOf(row));
+    const total = member.pool.admitToTotal(member, flow, this.#slotsPerMessage);
+    const room = typeof total === 'number' ? this.#admitToKey(flow, total) : total;
+    if (typeof room === 'number') this.#claim(flow, row, room);
+    else this.#reason = room;
+    this.#release(flow, key);
+    return typeof room === 'number';
+  }
+
+  /** Runs a claim that can take nothing, for its reason and for the cursor that it may store. */
+  #isIdle(row: number): boolean {
+    const { state } = this.#context;
+    const cursorRow = state.cursors.find(row, this.#member.group.number);
+    const { logStart, tail } = state.partitions;
+    const isIdle = cursorRow !== 0 || logStart.get(row) === tail.get(row);
+    if (isIdle) this.#reason = this.#claimRow(this.#firsts, row);
+    return isIdle;
+  }
+
+  claimInOrder(): void {
+    const { state, letters } = this.#context;
+    const [claiming, member] = [this.#claiming, this.#member];
+    const { pool, order, group } = member;
+    while (
+      mayClaimMore(claiming) &&
+      (order.size > 0 || group.walkFrom < group.queue.partitions.end)
+    ) {
+      const isSpent = claiming.scansLeft <= 0 || state.blocks.waits.isStalled || !letters.hasRoom;
+      if (isSpent || this.#loading.length === LOADING_MAX)
+        return void cutPop(state, claiming, group);
+      if (order.size === 0) {
+        claiming.scansLeft -= walk(state, group, WALKED_PER_POP);
+        continue;
+      }
+      const flow = order.first;
+      const total = pool.admitToTotal(member, flow, this.#slotsPerMessage);
+      if (typeof total !== 'number') return void (this.#reason = total);
+      const room = this.#admitToKey(flow, total);
+      if (typeof room === 'number') this.#claimNext(flow, room);
+      else {
+        this.#reason = room;
+        claiming.scansLeft -= 1;
+      }
+    }
+  }
+
+  #admitToKey(flow: number, total: number): Room {
+    const room = this.#member.pool.admitToKey(this.#member, flow, this.#slotsPerMessage);
+    return typeof room === 'number' ? Math.min(room, total) : room;
+  }
+
+  #claimNext(flow: number, room: number): void {
+    const [claiming, member] = [this.#claiming, this.#member];
+    const { flows } = member.pool.keys;
+    const ordinal = member.nextOf(flow);
+    const row = member.group.queue.partitions.row(ordinal);
+    if (member.priorityOf(row) !== flows.get(flow, FLOW.PRIORITY)) {
+      // The group has passed its message with that priority.
+      claiming.scansLeft -= 1;
+      return member.offer(ordinal);
+    }
+    if (this.#mustLoad(flow, ordinal, row)) {
+      member.order.remove(flow, OUTSIDE.LOADING);
+      return void this.#loading.push(flow);
+    }
+    member.take(flow, ordinal);
+    flows.set(flow, FLOW.POSITION, ordinal + 1);
+    // In pop mode one partition could fill the whole batch, so the keys take it in parts.
+    const isShared = member.group.isPopMode && member.order.size > 1;
+    const part = isShared ? Math.ceil(claiming.messagesLeft / (2 * member.order.size)) : Infinity;
+    const key = flows.get(flow, FLOW.KEY);
+    this.#claim(flow, row, Math.min(room, part));
+    this.#release(flow, key);
+  }
+
+  #mustLoad(flow: number, ordinal: number, row: number): boolean {
+    const { state } = this.#context;
+    const [claiming, member] = [this.#claiming, this.#member];
+    const { group } = member;
+    if (!isColdFor(state, group, row)) return false;
+    return member.loads.mustWait(state.payload.stored!, () => {
+      if (prefetchNext(state, claiming, group, row)) return true;
+      const count = Math.min(LOOK_AHEAD, member.pool.keys.flows.get(flow, FLOW.SIZE) - 1);
+      for (let i = 0, next = ordinal; i < count; i += 1) {
+        next = member.nextOf(flow, next + 1);
+        prefetchNext(state, claiming, group, group.queue.partitions.row(next));
+      }
+      return false;
+    });
+  }
+
+  /** Takes all that the claim needs, or nothing. */
+  #claim(flow: number, row: number, room: number): void {
+    const [context, claiming, member] = [this.#context, this.#claiming, this.#member];
+    const { pool } = member;
+    const key = pool.keys.flows.get(flow, FLOW.KEY);
+    const leasesBefore = this.#firsts.pendingLeases;
+    member.claimingFrom = flow;
+    const { reason, count } = claimAtMost(claiming, room, () => this.#claimRow(this.#firsts, row));
+    if (reason !== undefined && reason !== 'empty') this.#reason = reason;
+    if (count > 0) {
+      if (this.#firsts.pendingLeases > leasesBefore) pool.addSlots(key, 1);
+      for (const it of [key, TOTAL]) {
+        const effect = pool.keys.takeTokens(it, count);
+        if (effect !== undefined) context.emit(effect);
+      }
+      claiming.holdsSlots ||=
+        this.#slotsPerMessage !== 0 &&
+        [key, TOTAL].some((it) => pool.keys.freeSlots(it) < Infinity);
+      pool.claimed(member, flow, count, this.#slotsPerMessage !== 0);
+    }
+    member.claimingFrom = 0;
+  }
+
+  #release(flow: number, key: number): void {
+    const { keys } = this.#member.pool;
+    if (keys.flows.allocator.isLive(flow)) this.#member.removeIfEmpty(flow);
+    if (keys.rows.allocator.isLive(key)) keys.removeIfIdle(key);
+  }
+
+  finish(): EmptyReason | undefined {
+    const [claiming, member] = [this.#claiming, this.#member];
+    member.isCounted = true;
+    try {
+      this.#firsts.finish();
+    } finally {
+      member.isCounted = false;
+    }
+    for (const flow of this.#loading) member.resume(flow);
+    if (this.#loading.length > 0) this.#context.isPopLoading = claiming.isCut = true;
+    member.pool.finishPop(member);
+    return this.#reason;
+  }
+}

@@ -1,0 +1,154 @@
+// Plans the changes of pools, of the overrides of their keys, and of their pauses.
+
+import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import { isGranted, shown } from '@queen-ts/protocol';
+import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { KeyPattern, allows, partitionsOfKey } from '@queen-ts/protocol/internal';
+import type { PoolDefinition } from '@queen-ts/protocol/internal';
+import { pauseEndUs } from '../../state/flow-controls.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import { POOL_ROW, PoolDefinitions, poolRowKey } from '../../state/pools/definitions.ts';
+import type { PoolName } from '../../state/pools/definitions.ts';
+import { featureGrowth } from '../../state/state-budget.ts';
+import type { Scope } from '../../state/tenancy/scope.ts';
+import { WORK, chargeWork } from '../../state/work.ts';
+import { compareBytes } from '../../tables/ordered-table.ts';
+import { pauseOf } from '../flow-control/plan.ts';
+
+const refused = (code: Refused['code'], message: string): Refused => ({
+  kind: 'refused',
+  code,
+  message,
+});
+
+/** Whether the caller has grants for all queues of a pool. Any other pool does not exist for it. */
+export function seesPool({ grants }: Pick<Scope, 'grants'>, { groups }: PoolDefinition): boolean {
+  return groups.every(({ queue }) => isGranted(grants, queue));
+}
+
+/** Creates, replaces or removes a pool. The same definition again changes nothing. */
+export function planSetPool(
+  context: PlanContext,
+  { pool: name, definition }: CommandOf<'setPool'>,
+): OutcomeFor<'setPool'> | Refused {
+  const { state, scope } = context;
+  const pools = state.feature(PoolDefinitions);
+  const pool = { tenant: scope.tenant, name };
+  const old = pools.get(pool);
+  if ([old, definition].some((it) => it !== undefined && !seesPool(scope, it)))
+    return refused(
+      'forbidden',
+      'the caller needs a grant for every queue that the pool has, and will have',
+    );
+  if ((old ?? definition) === undefined) return { kind: 'setPool', result: 'noPool' };
+  for (const { queue, group } of definition?.groups ?? []) {
+    chargeWork(state, WORK.ROW);
+    const other = pools.poolOf(scope.tenant, queue, group) ?? name;
+    if (other !== name)
+      return refused(
+        'bad_request',
+        `group ${shown(group)} of queue ${shown(queue)} is in pool ${shown(other)}: remove it there first`,
+      );
+  }
+  const result = setRow(context, poolRowKey(pool, POOL_ROW.DEFINITION), definition);
+  return typeof result === 'string' ? { kind: 'setPool', result } : result;
+}
+
+export function planSetPoolKey(
+  context: PlanContext,
+  { pool: name, key, override }: CommandOf<'setPoolKey'>,
+): OutcomeFor<'setPoolKey'> | Refused {
+  const { state, scope } = context;
+  const pool = { tenant: scope.tenant, name };
+  const definition = state.feature(PoolDefinitions).get(pool);
+  const result =
+    definition && seesPool(scope, definition)
+      ? setRow(context, poolRowKey(pool, POOL_ROW.OVERRIDE, key), override)
+      : 'noPool';
+  return typeof result === 'string' ? { kind: 'setPoolKey', result } : result;
+}
+
+/** As for a group, a pause never shortens one that is in force. */
+export function planPausePoolKey(
+  context: PlanContext,
+  command: CommandOf<'pausePoolKey'>,
+): OutcomeFor<'pausePoolKey'> | Refused {
+  const { state, scope } = context;
+  const { kind, target } = command;
+  const pools = state.feature(PoolDefinitions);
+  const name =
+    'pool' in target ? target.pool : pools.poolOf(scope.tenant, target.queue, target.group);
+  const pool: PoolName = { tenant: scope.tenant, name: name ?? '' };
+  const definition = name === undefined ? undefined : pools.get(pool);
+  if (!definition?.groups.some(({ queue }) => isGranted(scope.grants, queue)))
+    return { kind, result: 'noPool', pool: '', key: '' };
+  const key = 'pool' in target ? target.key : keyOfPartition(definition, target);
+  const pause = pauseOf(command, state.nowUs);
+  if (pause === undefined && !seesPool(scope, definition))
+    return refused(
+      'forbidden',
+      'to resume a key, the caller needs a grant for every queue of the pool',
+    );
+  if (scope.narrowing !== undefined && (pause === undefined || !ownsKey(scope, definition, key)))
+    return refused(
+      'scope_denied',
+      'a key or client token may only pause a key whose partitions it may all consume',
+    );
+  const stored = pools.settingsOf(pool, key)?.pause;
+  const current = pauseEndUs(stored) > state.nowUs ? stored : undefined;
+  const isUnchanged = pause ? pauseEndUs(pause) <= pauseEndUs(current) : current === undefined;
+  const result = isUnchanged
+    ? 'unchanged'
+    : setRow(context, poolRowKey(pool, POOL_ROW.PAUSE, key), pause, pause?.untilUs);
+  if (typeof result !== 'string') return result;
+  return { kind, result, pool: pool.name, key };
+}
+
+/** The key that a partition has for a group of the pool. */
+export function keyOfPartition(
+  { key, groups }: PoolDefinition,
+  { queue, group, partition }: Readonly<Record<'queue' | 'group' | 'partition', string>>,
+): string {
+  const pattern = new KeyPattern(
+    groups.find((it) => it.queue === queue && it.group === group)?.key ?? key,
+  );
+  const name = encodeUtf8(partition);
+  pattern.match(name, 0, name.length);
+  return decodeUtf8(name, pattern.from, pattern.toExclusive)!;
+}
+
+function ownsKey({ narrowing }: Scope, definition: PoolDefinition, key: string): boolean {
+  return definition.groups.some(({ queue: name, group, key: pattern = definition.key }) =>
+    allows(narrowing!.layers, {
+      kind: 'queue',
+      op: 'consume',
+      name,
+      group,
+      partition: partitionsOfKey(pattern, key),
+    }),
+  );
+}
+
+function setRow(
+  context: PlanContext,
+  key: Uint8Array,
+  content: object | undefined,
+  dueUs?: number,
+): 'changed' | 'unchanged' | Refused {
+  const { state, scope, quotas } = context;
+  const { table, bytesByTenant } = state.feature(PoolDefinitions);
+  const old = table.get(key)?.value;
+  const value = content && encodeUtf8(JSON.stringify(content));
+  if (old && value ? compareBytes(old, value) === 0 : old === value) return 'unchanged';
+  const bytes = value === undefined ? 0 : table.growthOf(key, value.length);
+  const growth = featureGrowth('pools', bytes, () => bytesByTenant.get(scope.tenant) ?? 0);
+  // A worker pauses a key for a while when its provider asks for that, which a full quota must not prevent.
+  const refusal =
+    dueUs === undefined
+      ? (quotas.refuseKvGrowth(context, { rows: Number(old === undefined), bytes }) ??
+        quotas.refuseStateGrowth(context, growth))
+      : quotas.refuseStateGrowth(context, { ...growth, isFinishing: true });
+  if (refusal !== undefined) return refusal;
+  context.emit({ kind: 'poolRowSet', key, value, dueUs });
+  return 'changed';
+}

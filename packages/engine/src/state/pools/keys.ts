@@ -1,0 +1,142 @@
+// The keys of one pool: their slots, passes and limits, and the lists of their flows. All of it is derived.
+
+import { encodeUtf8, hash128 } from '@queen-ts/base';
+import type { PoolDefinition, Rate } from '@queen-ts/protocol/internal';
+import { SortedRows } from '../../tables/sorted-rows.ts';
+import { tableKey } from '../../tables/table-keys.ts';
+import type { Bucket } from '../rate-buckets.ts';
+import type { State } from '../state.ts';
+import { PoolDefinitions } from './definitions.ts';
+import type { KeySettings, PoolName } from './definitions.ts';
+import { FLOW, KEY, Rows } from './rows.ts';
+
+/** In place of a key's row, it stands for the pool as a whole. */
+export const TOTAL = 0;
+
+/** Buckets of pools have the group number 0, which no group has. */
+const NO_GROUP = 0;
+
+export class PoolKeys {
+  readonly rows = new Rows(KEY.WIDTH);
+  readonly flows = new Rows(FLOW.WIDTH);
+  /** The slots of all keys. */
+  slots = 0;
+  /** The highest pass at which a claim has begun. No key claims from a lower one, so an idle key saves no turns. */
+  pass = 0;
+  limits: Pick<PoolDefinition, 'perKey' | 'total'>;
+  /** (hash of the name, row). */
+  readonly #byHash = new SortedRows(2);
+  /** By row, only for the keys that have some. */
+  readonly #settings = new Map<number, KeySettings>();
+  readonly #hashKey = new Uint32Array(4);
+  readonly #state: State;
+  readonly #pool: PoolName | undefined;
+
+  /** @param pool undefined for a group that has priorities, but is in no pool. */
+  constructor(state: State, pool: PoolName | undefined, limits: PoolKeys['limits']) {
+    this.#state = state;
+    this.#pool = pool;
+    this.limits = limits;
+    const name = tableKey(pool?.tenant ?? '', pool?.name ?? '');
+    hash128(state.identity!.hashKey, name, 0, name.length, this.#hashKey, 0);
+  }
+
+  /** The row of the key with this name. It is 0 if there is none and `creates` is false. */
+  find(name: Uint8Array, from: number, toExclusive: number, creates: boolean): number {
+    const { words, nowUs } = this.#state;
+    hash128(this.#hashKey, name, from, toExclusive, words, 0);
+    const hash = (words[0]! >>> 12) * 2 ** 32 + words[1]!;
+    const known = this.#byHash.first([hash])?.[1];
+    if (known !== undefined || !creates) return known ?? 0;
+    const key = this.rows.add();
+    this.#byHash.add([hash, key]);
+    this.rows.set(key, KEY.HASH, hash);
+    this.rows.set(key, KEY.PASS, this.pass);
+    this.rows.set(key, KEY.SERVED_US, nowUs);
+    this.readSettings(key, name.subarray(from, toExclusive));
+    return key;
+  }
+
+  findNamed(name: string, creates: boolean): number {
+    const bytes = encodeUtf8(name);
+    return this.find(bytes, 0, bytes.length, creates);
+  }
+
+  readSettings(key: number, name: string | Uint8Array): void {
+    const settings =
+      this.#pool && this.#state.feature(PoolDefinitions).settingsOf(this.#pool, name);
+    if (settings === undefined) this.#settings.delete(key);
+    else this.#settings.set(key, settings);
+  }
+
+  /** Frees the row of a key that nothing refers to. */
+  removeIfIdle(key: number): void {
+    const { rows } = this;
+    if (rows.get(key, KEY.SLOTS) + rows.get(key, KEY.FIRST_FLOW) + rows.get(key, KEY.DUE_US) > 0)
+      return;
+    this.#byHash.delete([rows.get(key, KEY.HASH), key]);
+    this.#settings.delete(key);
+    rows.allocator.free(key);
+  }
+
+  /** The flows of a key in all members. */
+  flowsOf(key: number): number[] {
+    const found: number[] = [];
+    let flow = this.rows.get(key, KEY.FIRST_FLOW);
+    for (; flow !== 0; flow = this.flows.get(flow, FLOW.NEXT_OF_KEY)) found.push(flow);
+    return found;
+  }
+
+  settingsOf(key: number): KeySettings | undefined {
+    return this.#settings.size === 0 ? undefined : this.#settings.get(key);
+  }
+
+  weightOf(key: number): number {
+    return this.settingsOf(key)?.override?.weight ?? 1;
+  }
+
+  /** These three also take {@link TOTAL}. */
+  concurrencyOf(key: number): number | undefined {
+    const { perKey, total } = this.limits;
+    return key === TOTAL
+      ? total.concurrency
+      : (this.settingsOf(key)?.override?.concurrency ?? perKey.concurrency);
+  }
+
+  rateOf(key: number): Rate | undefined {
+    const { perKey, total } = this.limits;
+    return key === TOTAL ? total.rate : (this.settingsOf(key)?.override?.rate ?? perKey.rate);
+  }
+
+  freeSlots(key: number): number {
+    return (
+      (this.concurrencyOf(key) ?? Infinity) -
+      (key === TOTAL ? this.slots : this.rows.get(key, KEY.SLOTS))
+    );
+  }
+
+  /** When the pause of a key ends: Infinity without a duration, and 0 for none. */
+  pauseEndUs(key: number): number {
+    const pause = this.settingsOf(key)?.pause;
+    return pause === undefined ? 0 : (pause.untilUs ?? Infinity);
+  }
+
+  /** Undefined without a rate. Buckets are replicated, and are found by hashes of names, so they outlast this object. */
+  bucketOf(key: number, nowUs: number): Bucket | undefined {
+    const rate = this.rateOf(key);
+    return rate && this.#state.flow.buckets.get(NO_GROUP, this.#bucketNumber(key), rate, nowUs);
+  }
+
+  /** The effect that takes tokens, or with a negative count puts them back. Undefined without a rate. */
+  takeTokens(key: number, count: number): ReturnType<Bucket['take']> | undefined {
+    return this.bucketOf(key, this.#state.nowUs)?.take(NO_GROUP, this.#bucketNumber(key), count);
+  }
+
+  #bucketNumber(key: number): number {
+    const hash =
+      key === TOTAL
+        ? this.#hashKey[0]! * 2 ** 16 + (this.#hashKey[1]! >>> 16)
+        : this.rows.get(key, KEY.HASH);
+    return hash % 2 ** 47;
+  }
+}

@@ -1,0 +1,244 @@
+// One group of a pool, and its ready partitions by key and priority. Only a node that leads keeps those.
+
+import type { EmptyReason } from '@queen-ts/protocol';
+import type { KeyPattern } from '@queen-ts/protocol/internal';
+import { SortedRows } from '../../tables/sorted-rows.ts';
+import { LoadWait } from '../cold-sweep.ts';
+import type { GroupState, PoolSeat } from '../queue-state.ts';
+import type { State } from '../state.ts';
+import { FlowOrder } from './flow-order.ts';
+import type { PoolKeys } from './keys.ts';
+import { Priorities } from './priorities.ts';
+import { FLOW, KEY, OUTSIDE } from './rows.ts';
+
+/** A ready partition is one number: its flow times this, plus its ordinal. */
+const ORDINALS = 2 ** 27;
+
+/** What a member needs of its pool. */
+export interface MemberHost {
+  readonly keys: PoolKeys;
+  countSlots(member: PoolMember, row: number, change: number): void;
+  dissolve(): void;
+}
+
+export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSeat {
+  readonly pool: Host;
+  readonly group: GroupState;
+  /** Its position in the pool's definition. */
+  readonly position: number;
+  readonly order: FlowOrder;
+  readonly loads = new LoadWait();
+  /** Whether its flows have replaced the group's ready ring. */
+  isActive = false;
+  /** While it is set, the slots of new leases are counted already. */
+  isCounted = false;
+  /** The flow that a pop is claiming from. It stays even if the claim empties it. */
+  claimingFrom = 0;
+  /** Whether a pop of one partition was refused since the group was woken last. */
+  hasPinnedPop = false;
+  /** Its turn among the members that wait for the pool's total, or 0 if it has claimed since it last waited. */
+  turn = 0;
+  isWaiting = false;
+  /** The number of its flows that wait for their key. */
+  waitingFlows = 0;
+  /** Why the pool refused it last. */
+  refusal: EmptyReason = 'empty';
+  /** A flow takes its partitions in a circle by their ordinals, which is about the order of their segments. */
+  readonly #ready = new SortedRows(1);
+  readonly #pattern: KeyPattern | undefined;
+  readonly #state: State;
+  readonly #priorities: Priorities;
+
+  /** @param pattern undefined gives all partitions one key. */
+  constructor(
+    state: State,
+    pool: Host,
+    at: { group: GroupState; position: number; pattern: KeyPattern | undefined },
+  ) {
+    this.#state = state;
+    this.#priorities = state.feature(Priorities);
+    this.#pattern = at.pattern;
+    this.pool = pool;
+    this.group = at.group;
+    this.position = at.position;
+    this.order = new FlowOrder(pool.keys.flows);
+  }
+
+  get hasWork(): boolean {
+    return this.order.size > 0 && !this.isWaiting;
+  }
+
+  get heldBy(): EmptyReason | undefined {
+    return this.isWaiting || this.waitingFlows > 0 ? this.refusal : undefined;
+  }
+
+  get readyCount(): number {
+    return this.#ready.count;
+  }
+
+  /** The row of the key of the partition at `row`. It is 0 if there is none and `creates` is false. */
+  keyOf(row: number, creates: boolean): number {
+    const name = this.#match(row);
+    return this.pool.keys.find(
+      name,
+      this.#pattern?.from ?? 0,
+      this.#pattern?.toExclusive ?? 0,
+      creates,
+    );
+  }
+
+  /** The name of that key, as a view. */
+  keyNameOf(row: number): Uint8Array {
+    return this.#match(row).subarray(this.#pattern?.from ?? 0, this.#pattern?.toExclusive ?? 0);
+  }
+
+  #match(row: number): Uint8Array {
+    const { names } = this.#state.partitions;
+    const [chunk, start] = [names.nameChunk(row), names.nameStart(row)];
+    this.#pattern?.match(chunk, start, start + names.nameLength(row));
+    return chunk;
+  }
+
+  priorityOf(row: number): number {
+    return this.#priorities.of(this.group, row);
+  }
+
+  offer(ordinal: number): void {
+    const row = this.group.queue.partitions.row(ordinal);
+    if (row === 0) return;
+    const { flows } = this.pool.keys;
+    const key = this.keyOf(row, true);
+    const flow = this.flowOf(key, this.priorityOf(row));
+    if (!this.#ready.add([flow * ORDINALS + ordinal])) return;
+    flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) + 1);
+    this.#removeFromOthers(key, ordinal, flow);
+  }
+
+  forget(row: number): void {
+    const key = this.isActive ? this.keyOf(row, false) : 0;
+    if (key === 0) return;
+    this.#removeFromOthers(key, this.#state.partitions.ordinal.get(row), 0);
+    this.pool.keys.removeIfIdle(key);
+  }
+
+  countSlots(row: number, change: number): void {
+    if (!this.isCounted) this.pool.countSlots(this, row, change);
+  }
+
+  dissolve(): void {
+    this.pool.dissolve();
+  }
+
+  /** The flow of a key and a priority. A new one is empty, and is in the order. */
+  flowOf(key: number, priority: number): number {
+    const { rows, flows } = this.pool.keys;
+    const first = rows.get(key, KEY.FIRST_FLOW);
+    for (let flow = first; flow !== 0; flow = flows.get(flow, FLOW.NEXT_OF_KEY))
+      if (
+        flows.get(flow, FLOW.MEMBER) === this.position &&
+        flows.get(flow, FLOW.PRIORITY) === priority
+      )
+        return flow;
+    const flow = flows.add();
+    flows.set(flow, FLOW.KEY, key);
+    flows.set(flow, FLOW.MEMBER, this.position);
+    flows.set(flow, FLOW.PRIORITY, priority);
+    flows.set(flow, FLOW.NEXT_OF_KEY, first);
+    rows.set(key, KEY.FIRST_FLOW, flow);
+    if (first === 0) rows.set(key, KEY.SERVED_US, this.#state.nowUs);
+    this.#rank(flow);
+    this.order.add(flow);
+    return flow;
+  }
+
+  /** The ordinal that a flow has next, from its position or from `from` on. It is -1 if the flow is empty. */
+  nextOf(flow: number, from = this.pool.keys.flows.get(flow, FLOW.POSITION)): number {
+    const base = flow * ORDINALS;
+    let found = (this.#ready.ceiling([base + from])?.[0] ?? Infinity) - base;
+    if (found >= ORDINALS) found = (this.#ready.ceiling([base])?.[0] ?? Infinity) - base;
+    return found < ORDINALS ? found : -1;
+  }
+
+  /** Takes a partition out of a flow. The caller removes the flow once it has no more use for it. */
+  take(flow: number, ordinal: number): boolean {
+    const { flows } = this.pool.keys;
+    if (!this.#ready.delete([flow * ORDINALS + ordinal])) return false;
+    flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) - 1);
+    return true;
+  }
+
+  /** The ordinals of all ready partitions. */
+  *ordinals(): Generator<number> {
+    for (const [number] of this.#ready.rows([])) yield number! % ORDINALS;
+  }
+
+  /** Takes a flow out of the order until its key has room. */
+  wait(flow: number): void {
+    if (this.pool.keys.flows.get(flow, FLOW.PLACE) < 0) return;
+    this.order.remove(flow, OUTSIDE.WAITING);
+    this.waitingFlows += 1;
+  }
+
+  /** Puts a flow back into the order. */
+  resume(flow: number): void {
+    if (this.pool.keys.flows.get(flow, FLOW.PLACE) === OUTSIDE.WAITING) this.waitingFlows -= 1;
+    this.#rank(flow);
+    this.order.add(flow);
+    this.removeIfEmpty(flow);
+  }
+
+  /** Follows a change of the slots, the pass or the weight of a flow's key. */
+  reorder(flow: number): void {
+    if (this.pool.keys.flows.get(flow, FLOW.PLACE) < 0) return;
+    this.#rank(flow);
+    this.order.update(flow);
+  }
+
+  /** An empty flow that is outside the order stays, because a pop of one partition may wait with it. */
+  removeIfEmpty(flow: number): void {
+    const { rows, flows } = this.pool.keys;
+    if (
+      flows.get(flow, FLOW.SIZE) > 0 ||
+      flows.get(flow, FLOW.PLACE) < 0 ||
+      flow === this.claimingFrom
+    )
+      return;
+    this.order.remove(flow, OUTSIDE.WAITING);
+    const [key, next] = [flows.get(flow, FLOW.KEY), flows.get(flow, FLOW.NEXT_OF_KEY)];
+    let before = rows.get(key, KEY.FIRST_FLOW);
+    if (before === flow) rows.set(key, KEY.FIRST_FLOW, next);
+    else {
+      while (flows.get(before, FLOW.NEXT_OF_KEY) !== flow)
+        before = flows.get(before, FLOW.NEXT_OF_KEY);
+      flows.set(before, FLOW.NEXT_OF_KEY, next);
+    }
+    flows.allocator.free(flow);
+  }
+
+  /** A partition is in at most one flow of its member. */
+  #removeFromOthers(key: number, ordinal: number, own: number): void {
+    const { rows, flows } = this.pool.keys;
+    for (
+      let flow = rows.get(key, KEY.FIRST_FLOW);
+      flow !== 0;
+      flow = flows.get(flow, FLOW.NEXT_OF_KEY)
+    )
+      if (
+        flow !== own &&
+        flows.get(flow, FLOW.MEMBER) === this.position &&
+        this.take(flow, ordinal)
+      )
+        return this.removeIfEmpty(flow);
+  }
+
+  #rank(flow: number): void {
+    const { keys } = this.pool;
+    const key = keys.flows.get(flow, FLOW.KEY);
+    keys.flows.set(
+      flow,
+      FLOW.LEVEL,
+      Math.floor(keys.rows.get(key, KEY.SLOTS) / keys.weightOf(key)),
+    );
+    keys.flows.set(flow, FLOW.PASS, keys.rows.get(key, KEY.PASS));
+  }
+}
