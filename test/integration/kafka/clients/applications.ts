@@ -23,7 +23,9 @@ export async function consoleTools(stage: Stage, start: StartTarget): Promise<st
     );
   const configs = async (line: string) => {
     const args = `--bootstrap-server ${address} --topic t ${line}`.split(' ');
-    const command = javaCommand('kafka.admin.ConfigCommand', args, { jvmFlags: LIGHT_JVM });
+    const command = javaCommand('org.apache.kafka.tools.ConfigCommand', args, {
+      jvmFlags: LIGHT_JVM,
+    });
     return (await new Program(stage, command).finish()).join('\n');
   };
 

@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { reservePort } from '@queen-ts/base/testing';
 import type { Stage } from '@queen-ts/bench/stage';
-import { CONSUMER_GROUP_DESCRIBE, FIND_COORDINATOR } from '@queen-ts/kafka/testing';
+import { CONSUMER_GROUP_DESCRIBE } from '@queen-ts/kafka/testing';
 import { withConnection } from '../../../e2e/cluster/workloads/kafka-producer.ts';
 import { LIBRARIES } from './libraries.ts';
 import { Program } from './program.ts';
@@ -16,6 +16,8 @@ const DELAY_MS = 1300;
 export async function badConnections(stage: Stage): Promise<string> {
   const [port, nodePort] = [await reservePort(), await reservePort()];
   const address = `127.0.0.1:${port}`;
+  // An installation blocks this process, and so the proxy.
+  const commands = new Map(NAMES.map((it) => [it, LIBRARIES[it]!.command(it, stage, { address })]));
   const proxy = new Proxy(stage, port, nodePort);
   const environment = {
     QUEEN_KAFKA_EMBEDDED: 'true',
@@ -30,12 +32,21 @@ export async function badConnections(stage: Stage): Promise<string> {
       const { groups } = await it.request(CONSUMER_GROUP_DESCRIBE, { groupIds: ['t'] });
       return groups[0]!.members.length;
     });
+  const members: Program[] = [];
   const join = async (name: string, share: number, more = {}): Promise<Program> => {
-    const command = LIBRARIES[name]!.command(name, stage, { address });
     const settings = { KAFKA_ADDRESS: address, KAFKA_GROUP_PROTOCOL: 'consumer', ...more };
-    const member = new Program(stage, command, settings);
+    const member = new Program(stage, commands.get(name)!, settings);
     member.write('member t\n');
-    await member.until(`partitions for ${name}`, () => member.lines.includes(`owns ${share}`));
+    members.push(member);
+    await member.until(`partitions for ${name}`, () => {
+      for (const { lines, stderr } of members)
+        assert.equal(
+          lines.find((it) => it.startsWith('error')),
+          undefined,
+          stderr || undefined,
+        );
+      return member.lines.includes(`owns ${share}`);
+    });
     return member;
   };
 
@@ -45,16 +56,13 @@ export async function badConnections(stage: Stage): Promise<string> {
     const member = await join(name, 3);
     proxy.delayMs = 0;
     await member.finish('leave\n');
+    await first.until('all partitions', () => first.lines.at(-1) === 'owns 6');
   }
-  assert.deepEqual(
-    first.lines.filter((it) => it.startsWith('error')),
-    [],
-  );
   await first.finish('leave\n');
   await first.until('an empty group', async () => (await memberCount()) === 0);
 
   const member = await join('java', 6);
-  await proxy.cut();
+  proxy.cut();
   await member.finish('leave\n');
   assert.equal(await memberCount(), 0, 'the leave after a cut');
   return `${NAMES.join(', ')} join with responses of ${DELAY_MS} ms; Java's commits all pass, and it leaves after a cut`;
@@ -64,17 +72,12 @@ class Proxy {
   /** How long each response is held back. */
   delayMs = 0;
   readonly #clients = new Set<Socket>();
-  #onRequest: ((apiKey: number) => void) | undefined;
 
   constructor(stage: Stage, port: number, nodePort: number) {
     const server = createServer((client) => {
       const node = connect(nodePort, '127.0.0.1');
       let written = Promise.resolve();
       this.#clients.add(client);
-      client.on(
-        'data',
-        (bytes: Buffer) => bytes.length >= 6 && this.#onRequest?.(bytes.readInt16BE(4)),
-      );
       client.pipe(node).on('data', (bytes: Buffer) => {
         const due = new Promise((resolve) => setTimeout(resolve, this.delayMs));
         written = Promise.all([written, due]).then(() => void client.write(bytes));
@@ -92,11 +95,7 @@ class Proxy {
     stage.defer(() => void server.close());
   }
 
-  /** Cuts all connections, and resolves when a client looks for its coordinator again. */
-  cut(): Promise<void> {
+  cut(): void {
     for (const client of this.#clients) client.destroy();
-    return new Promise((resolve) => {
-      this.#onRequest = (apiKey) => apiKey === FIND_COORDINATOR.key && resolve();
-    });
   }
 }
