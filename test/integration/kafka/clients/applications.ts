@@ -19,7 +19,7 @@ export async function consoleTools(stage: Stage, start: StartTarget): Promise<st
   const groups = tool('consumer.group.ConsumerGroupCommand');
   const consume = (count: number) =>
     tool('consumer.ConsoleConsumer')(
-      `--topic t --group g --from-beginning --max-messages ${count} --property print.key=true`,
+      `--topic t --group g --from-beginning --max-messages ${count} --formatter-property print.key=true`,
     );
   const configs = async (line: string) => {
     const args = `--bootstrap-server ${address} --topic t ${line}`.split(' ');
@@ -30,7 +30,10 @@ export async function consoleTools(stage: Stage, start: StartTarget): Promise<st
   };
 
   await topics('--create --topic t --partitions 1 --config retention.ms=86400000');
-  await tool('ConsoleProducer')('--topic t --property parse.key=true', 'a\t1\nb\ttwo\na\t{}\n');
+  await tool('ConsoleProducer')(
+    '--topic t --reader-property parse.key=true',
+    'a\t1\nb\ttwo\na\t{}\n',
+  );
   await topics('--alter --topic t --partitions 2');
   await configs('--alter --add-config max.message.bytes=5000');
   assert.match(await configs('--describe'), /max\.message\.bytes=5000 /);
@@ -56,7 +59,7 @@ export async function streams(stage: Stage, start: StartTarget): Promise<string>
   stage.defer(() => admin.disconnect());
   await admin.connect();
   await admin.createTopics({ topics: ['lines', 'counts'].map((topic) => ({ topic })) });
-  const line = '--topic counts --from-beginning --property print.key=true';
+  const line = '--topic counts --from-beginning --formatter-property print.key=true';
   const reader = startTool(stage, 'consumer.ConsoleConsumer', address, line);
 
   const runs = [
@@ -116,7 +119,7 @@ export async function connect(stage: Stage, start: StartTarget): Promise<string>
     ),
   });
   const mainClass = 'org.apache.kafka.connect.cli.ConnectDistributed';
-  const command = javaCommand(mainClass, [settings], { jvmFlags: LIGHT_JVM });
+  const command = ownClass(mainClass, [settings]);
   const copy = async (worker: Program, lines: string) => {
     appendFileSync(source, lines);
     await worker.until('the copy', () => readFileSync(sink, 'utf8').endsWith(lines));
@@ -147,7 +150,7 @@ export async function connect(stage: Stage, start: StartTarget): Promise<string>
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ name, config: { 'connector.class': name, ...config } }),
     });
-    assert.equal(response.status, 201, await response.text());
+    assert.equal(response.status, 201, `${await response.text()}${first.stderr}`);
     await first.until(`${name} to run`, async () => {
       const status = await (await fetch(`${url}/connectors/${name}/status`)).text();
       return status.includes('"id":0,"state":"RUNNING"');

@@ -39,7 +39,7 @@ export async function failover(stage: Stage): Promise<string> {
   const defaults = { retries: String(2 ** 31 - 1), 'enable.idempotence': 'true', acks: 'all' };
   const producer = start(
     'VerifiableProducer',
-    `--producer.config ${propertiesFile(stage, defaults)} --max-messages ${RECORDS} --throughput ${RECORDS_PER_SECOND} --repeating-keys ${KEYS}`,
+    `--command-config ${propertiesFile(stage, defaults)} --max-messages ${RECORDS} --throughput ${RECORDS_PER_SECOND} --repeating-keys ${KEYS}`,
   );
   await producer.until('a third of the records', () => producer.lines.length > RECORDS / 3);
   const leader = await cluster.electedLeader();

@@ -28,7 +28,7 @@ export function ownClass(name: string, args: string[], jvmFlags: string[] = []):
   const classes = installed(
     'kafka-java',
     sources.map((it) => join(SOURCES, it)),
-    [[javac, '-proc:none', '-cp', kafkaClassPath(), ...sources]],
+    [[javac, '-proc:none', '-d', '.', '-cp', kafkaClassPath(), ...sources]],
   );
   return javaCommand(name, args, { jvmFlags: [...LIGHT_JVM, ...jvmFlags], classes: [classes] });
 }
