@@ -3,7 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export { Admin } from './admin/admin.ts';
-export { NonRetryableError, PauseGroupError, RetryLaterError } from './consume/failure.ts';
+export { NonRetryableError, PauseGroupError, PauseKeyError, RetryLaterError } from './consume/failure.ts';
 export { CONSUME_DEFAULTS } from './consume/handler.ts';
 export { POP_DEFAULTS } from './consume/pop.ts';
 export { Ephemeral, EPHEMERAL_QUEUE_NOT_FOUND } from './features/ephemeral.ts';
@@ -115,6 +115,7 @@ export type {
   RateLimit,
   RepairOptions,
 } from './admin/queue-operations.ts';
+export type { PoolDefinition, PoolOverride } from './admin/pool-operations.ts';
 export type { RequestOptions } from './features/request/requests.ts';
 export type {
   Caller,
@@ -142,6 +143,13 @@ export type {
   Membership,
   ModeState,
   PendingTimer,
+  Pool,
+  PoolKey,
+  PoolKeyDetail,
+  PoolKeyList,
+  PoolKeyPause,
+  PoolList,
+  PoolOverrideList,
   PopModeOptions,
   PurgeQueueResult,
   EraseResult,

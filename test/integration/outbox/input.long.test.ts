@@ -28,7 +28,7 @@ test('a list of rows is one statement, and keeps its order', async () => {
   ]);
   expect(await outbox.send({ query }, [])).toEqual([]);
   await expect(outbox.send({ query }, [rows[0]!, { queue: 'q' } as never])).rejects.toThrow('JSON');
-  await expect(outbox.send({ query }, [{ ...rows[0]!, priority: 1 } as never])).rejects.toThrow(
+  await expect(outbox.send({ query }, [{ ...rows[0]!, urgency: 1 } as never])).rejects.toThrow(
     'no option',
   );
   expect([query.mock.calls.length, sent.length, sent[300]]).toEqual([
@@ -198,4 +198,25 @@ test('sslmode means what it means to psql', async () => {
   await expect(outbox.status(`${secure}?sslmode=require&sslrootcert=${root}`)).rejects.toThrow(
     /altnames.*uselibpqcompat=true/s,
   );
+});
+
+test('the priority of a row reaches the broker, and is no header there', async () => {
+  const { relay, connect, left, queen } = await startOutbox(postgres);
+  const client = await connect();
+  const query = async (text: string, values?: unknown[]) => (await client.query(text, values)).rows;
+  await outbox.send({ query }, [
+    { queue: 'q', partition: 'plain', payload: 0 },
+    { queue: 'q', partition: 'low', payload: 0, priority: 1 },
+    { queue: 'q', partition: 'high', payload: 0, priority: 9, headers: { a: 'b' } },
+  ]);
+  await outbox.submit({ query }, 'q', 0, { partition: 'job', priority: 5 });
+  await query(`INSERT INTO queen_outbox (queue, partition, payload, headers)
+    VALUES ('q', 'sql', '0', '{"queen-priority": 3}')`);
+  await expect(outbox.send({ query }, 'q', 0, { priority: 10 })).rejects.toThrow('from 0 to 9');
+  await relay();
+  await left();
+  const popped = [];
+  for (const _ of range(5)) popped.push(...(await queen.queue('q').partitions(1).batch(1).pop()));
+  expect(popped.map(({ partition }) => partition)).toEqual(['high', 'job', 'sql', 'low', 'plain']);
+  expect([popped[0]!.headers, popped[3]!.headers]).toEqual([{ a: 'b' }, popped[4]!.headers]);
 });

@@ -8,7 +8,8 @@ import type { Query } from '../http/paths.ts';
 import { refuseExtra, refusePartOfGroup } from '../input/narrowing.ts';
 import type { QueueSelection, QueueStats, TimeRange } from './monitoring-types.ts';
 import type { PartitionPage, PartitionQuery } from './partition-status.ts';
-import { QUEUE_MODE, QueueOperations } from './queue-operations.ts';
+import { PoolOperations } from './pool-operations.ts';
+import { QUEUE_MODE } from './queue-operations.ts';
 import type {
   Caller,
   ClusterMembers,
@@ -64,7 +65,7 @@ export type SeekTarget = ({ readonly toEnd: true } | { readonly timestamp: strin
  * @example
  * const { pending } = await queen.admin.getQueueDepth('orders', 'billing');
  */
-export class Admin extends QueueOperations {
+export class Admin extends PoolOperations {
   readonly #http: HttpClient;
 
   constructor(http: HttpClient) {

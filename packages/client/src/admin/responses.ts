@@ -782,6 +782,115 @@ export interface PopModeOptions {
   deadLetter: 'inherit' | 'on' | 'off';
 }
 
+/** Groups whose workers are shared fairly by key, with the limits of each key and of all. */
+export type Pool = {
+  name: string;
+  key: string;
+  groups: { queue: string; group: string | null; key: string | null }[];
+  perKey: {
+    /** Slots: leased partitions, or in pop mode leased messages. */
+    concurrency: number | null;
+    rate: { count: number; perMs: number; burst: number } | null;
+  };
+  total: {
+    /** Slots: leased partitions, or in pop mode leased messages. */
+    concurrency: number | null;
+    rate: { count: number; perMs: number; burst: number } | null;
+  };
+};
+
+/** What a key uses, and the limits that are in force for it. */
+export type PoolKey = {
+  /** Empty for the partitions whose names do not match the pattern. */
+  key: string;
+  slots: number;
+  /** Its partitions that wait for a pop. One that is leased counts if it got more messages. */
+  ready: number;
+  /** For how long it has had such partitions without a delivery. */
+  waitMs: number;
+  heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
+  /** Slots: leased partitions, or in pop mode leased messages. */
+  concurrency: number | null;
+  rate: { count: number; perMs: number; burst: number } | null;
+  weight: number;
+  hasOverride: boolean;
+  pause: {
+    by: string | null;
+    reason: string | null;
+    at: string;
+    /** Null: until it is resumed. */
+    until: string | null;
+  } | null;
+};
+
+export type PoolKeyDetail = {
+  /** Empty for the partitions whose names do not match the pattern. */
+  key: string;
+  slots: number;
+  /** Its partitions that wait for a pop. One that is leased counts if it got more messages. */
+  ready: number;
+  /** For how long it has had such partitions without a delivery. */
+  waitMs: number;
+  heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
+  /** Slots: leased partitions, or in pop mode leased messages. */
+  concurrency: number | null;
+  rate: { count: number; perMs: number; burst: number } | null;
+  weight: number;
+  hasOverride: boolean;
+  pause: {
+    by: string | null;
+    reason: string | null;
+    at: string;
+    /** Null: until it is resumed. */
+    until: string | null;
+  } | null;
+  /** Up to 20. */
+  holders: { queue: string; group: string | null; partition: string; slots: number }[];
+};
+
+export type PoolKeyList = {
+  /** Of all keys. */
+  slots: number;
+  /** The keys that have slots or ready partitions. */
+  activeKeys: number;
+  /** False while the leader is still finding the ready partitions. */
+  complete: boolean;
+  /** The most slots first, then the most ready partitions. Idle keys with a pause or an override follow. */
+  keys: PoolKey[];
+};
+
+export type PoolKeyPause = {
+  /** False if it was so already, or a longer pause is in force. */
+  changed: boolean;
+  pool: string;
+  key: string;
+  pause: {
+    by: string | null;
+    reason: string | null;
+    at: string;
+    /** Null: until it is resumed. */
+    until: string | null;
+  } | null;
+};
+
+export type PoolList = {
+  pools: Pool[];
+  /** The `after` of the next page; absent on the last. */
+  next?: string;
+};
+
+export type PoolOverrideList = {
+  overrides: {
+    key: string;
+    /** Slots: leased partitions, or in pop mode leased messages. */
+    concurrency: number | null;
+    rate: { count: number; perMs: number; burst: number } | null;
+    weight: number | null;
+  }[];
+  /** The `after` of the next page; absent on the last. */
+  next?: string;
+};
+
 /** What a purge removed, or would remove. */
 export type PurgeQueueResult = {
   success: true;

@@ -9,6 +9,8 @@ const ACK_STATUS = Symbol.for('queen-ts.ackStatus');
 
 const PAUSES_GROUP = Symbol.for('queen-ts.pausesGroup');
 
+const PAUSES_KEY = Symbol.for('queen-ts.pausesKey');
+
 const IS_SHORTENED = Symbol.for('queen-ts.isShortened');
 
 /** The longest wait that the broker accepts: a week. */
@@ -93,10 +95,34 @@ export class PauseGroupError extends RetryLaterError {
   }
 }
 
-/** For how long a thrown value asks to pause the group, in milliseconds; 0 if it does not. */
-export function pauseMsOf(error: unknown): number {
-  const thrown = error as Partial<PauseGroupError> | undefined;
-  return thrown?.[PAUSES_GROUP] ? (thrown.delayMs ?? 0) : 0;
+/**
+ * Thrown by a handler, it pauses the key of its message in all groups of the pool, for the delay. If the group is in no
+ * pool, it pauses the partition. The message comes back afterwards, and no failure is counted.
+ *
+ * @example
+ * if (response.status === 429) throw new PauseKeyError('30s', "the customer's quota is used up");
+ */
+export class PauseKeyError extends RetryLaterError {
+  override readonly name: string = 'PauseKeyError';
+  readonly [PAUSES_KEY] = true;
+
+  /** @param delay milliseconds, or a duration such as `'30s'`. */
+  constructor(
+    delay: number | string,
+    message = 'the handler asked for a pause',
+    options?: { readonly cause?: unknown },
+  ) {
+    super(delay, message, options);
+  }
+}
+
+/** The pause that a thrown value asks for, if any. */
+export function pauseOf(
+  error: unknown,
+): { readonly scope: 'group' | 'key'; readonly durationMs: number } | undefined {
+  const thrown = error as Partial<PauseGroupError & PauseKeyError> | undefined;
+  if (!(thrown?.[PAUSES_GROUP] ?? thrown?.[PAUSES_KEY]) || !thrown.delayMs) return undefined;
+  return { scope: thrown[PAUSES_GROUP] ? 'group' : 'key', durationMs: thrown.delayMs };
 }
 
 /** Whether a thrown value asked for a longer delay than the broker accepts. */

@@ -1,8 +1,10 @@
-// Pauses a worker's group when its handler throws a `PauseGroupError`.
+// Pauses a worker's group or a key of its pool, when its handler throws a `PauseGroupError` or a `PauseKeyError`.
 
+import type { PauseOptions } from '../admin/queue-operations.ts';
 import type { Connection } from '../core/connection.ts';
+import type { QueenError } from '../errors.ts';
 import { api } from '../http/paths.ts';
-import { describeError, pauseMsOf } from './failure.ts';
+import { describeError, pauseOf } from './failure.ts';
 import type { Message } from './message.ts';
 import type { PopSettings } from './pop.ts';
 
@@ -10,41 +12,77 @@ import type { PopSettings } from './pop.ts';
 const BY_LENGTH_MAX = 128;
 const REASON_LENGTH_MAX = 256;
 
+/** How a broker says that a group is in no pool, or that it has no pools yet. */
+const NO_POOL = new Set(['pool_not_found', 'no_such_route', 'cluster_version']);
+
 /** The pauses that the handlers of one worker ask for. */
 export class GroupPauses {
   /** Changes with every pause. A job that arrived under another value gives back what it has not started. */
   epoch = 0;
   readonly #connection: Connection;
   readonly #settings: PopSettings;
+  #hasReportedNoPool = false;
 
   constructor(connection: Connection, settings: PopSettings) {
     this.#connection = connection;
     this.#settings = settings;
   }
 
-  /** Pauses the group if `error` asks for it. Never rejects: without the pause, the message still waits. */
-  async after(error: unknown, message: Message): Promise<void> {
-    const durationMs = pauseMsOf(error);
-    if (durationMs === 0) return;
-    const { http, log } = this.#connection;
-    const { consumerGroup: group, partitionId, transactionId } = message;
+  /** Pauses what `error` asks for. Never rejects: without the pause, the messages still wait. */
+  async after(error: unknown, messages: readonly Message[]): Promise<void> {
+    const asked = pauseOf(error);
+    if (asked === undefined) return;
+    const { scope, durationMs } = asked;
+    const { consumerGroup: group, transactionId } = messages[0]!;
     const by = this.#settings.workerId?.slice(0, BY_LENGTH_MAX).toWellFormed();
     const reason = describeError(error).slice(0, REASON_LENGTH_MAX).toWellFormed();
+    const pause = { durationMs, by, reason };
+    // Only the broker knows which partitions share a key, so a key's pause also gives back those of other keys.
     this.epoch += 1;
     try {
-      // A worker that pops by labels is not told the queue of a message.
-      const queue =
-        this.#settings.queue ??
-        (await http.get<{ queue: string }>(api`/messages/${partitionId}/${transactionId}`)).queue;
-      const path = api`/consumer-groups/${group}/queues/${queue}/pause`;
-      await http.write('POST', path, { durationMs, by, reason });
+      if (scope === 'group')
+        await this.#connection.http.write('POST', `${await this.#groupPath(messages[0]!)}/pause`, pause);
+      else
+        // In pop mode a batch may span partitions.
+        for (const message of new Map(messages.map((it) => [it.partitionId, it])).values())
+          await this.#pauseKey(message, pause);
     } catch (failure) {
-      log(
+      this.#connection.log(
         'error',
-        `the group was not paused, so only this message waits: ${describeError(failure)}`,
+        `the ${scope} was not paused, so only this message waits: ${describeError(failure)}`,
         { group, transactionId },
       );
     }
     this.epoch += 1;
+  }
+
+  async #pauseKey(message: Message, pause: PauseOptions): Promise<void> {
+    const { http, log } = this.#connection;
+    const path = await this.#groupPath(message, message.partition);
+    try {
+      await http.write('POST', `${path}/pause-key`, pause);
+    } catch (error) {
+      if (!NO_POOL.has((error as QueenError).code)) throw error;
+      await http.write('POST', `${path}/pause`, pause);
+      if (this.#hasReportedNoPool) return;
+      this.#hasReportedNoPool = true;
+      log('error', 'the group is in no pool, so a PauseKeyError pauses only its partition', {
+        queue: this.#settings.queue,
+        group: message.consumerGroup,
+      });
+    }
+  }
+
+  /** The path of a message's group in its queue, or in a partition. */
+  async #groupPath(message: Message, partition?: string): Promise<string> {
+    const { consumerGroup: group, partitionId, transactionId } = message;
+    const { http } = this.#connection;
+    // A worker that pops by labels is not told the queue of a message.
+    const queue =
+      this.#settings.queue ??
+      (await http.get<{ queue: string }>(api`/messages/${partitionId}/${transactionId}`)).queue;
+    return partition === undefined
+      ? api`/consumer-groups/${group}/queues/${queue}`
+      : api`/consumer-groups/${group}/queues/${queue}/partitions/${partition}`;
   }
 }

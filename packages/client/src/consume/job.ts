@@ -209,7 +209,7 @@ export class Job implements ClaimHolder, ContextOwner {
     }
   }
 
-  /** False if the worker is stopping, has lost the claim, or has paused its group since the claim arrived. */
+  /** False if the worker is stopping, has lost the claim, or has paused its group or a key since the claim arrived. */
   #mayHandle(claim: Claim): boolean {
     const { isStopping, pauses } = this.#host;
     return !isStopping && claim.loss === undefined && pauses.epoch === this.#pauseEpoch;
@@ -269,7 +269,7 @@ export class Job implements ClaimHolder, ContextOwner {
     } catch (error) {
       failure = { error };
       if (attempt !== undefined) this.#context = new Context(this);
-      await this.#host.pauses.after(error, first.messages[from]!);
+      await this.#host.pauses.after(error, [input].flat());
       if (error !== GIVE_BACK) await this.#reportFailure(input, error);
     }
     const jobMembers = attempt?.jobMembers;

@@ -10,6 +10,7 @@ import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.
 import { readHeaders } from '../input/headers.ts';
 import type { MessageHeaders } from '../input/headers.ts';
 import { cannotNarrow, refuseExtra } from '../input/narrowing.ts';
+import { readPriority } from '../input/priority.ts';
 import { mintId } from '../platform/ids.ts';
 import { encodePayload } from '../produce/items.ts';
 import type { PushEnvelope } from '../produce/push-types.ts';
@@ -41,6 +42,7 @@ class TimerFields<T> {
   #payload: string | undefined;
   #headers: MessageHeaders | undefined;
   #txn: string | undefined;
+  #priority: number | undefined;
 
   constructor(parts: ClientParts, queue: string) {
     this.queue = nonEmpty('the queue name', queue);
@@ -82,6 +84,12 @@ class TimerFields<T> {
     return this;
   }
 
+  /** The priority of the message, from 0 (the default) to 9. */
+  priority(priority: number | undefined): this {
+    this.#priority = readPriority(priority);
+    return this;
+  }
+
   /** The transaction id of the message. Default: a new one for each `schedule()`. */
   txn(id: string | number): this {
     this.#txn = identifier('txn', id);
@@ -113,6 +121,7 @@ class TimerFields<T> {
       txn,
       payload,
       headers,
+      priority: this.#priority,
     };
     return withTraceContext(operation, this.#telemetry?.activeHeaders());
   }

@@ -7,6 +7,7 @@ import { QueenError } from '../errors.ts';
 import { api } from '../http/paths.ts';
 import { withMember } from '../input/json-text.ts';
 import type { Row, RowSet } from './store.ts';
+import { PRIORITY_HEADER } from './table.ts';
 
 const NAMESPACE = 'queen-outbox';
 
@@ -127,16 +128,26 @@ export function dependenciesOf({ dependencies }: Row): string[] {
   return dependencies?.split(',') ?? [];
 }
 
+/** Takes the priority out of a row's headers. An invalid one stays there, so the broker refuses the row. */
+function splitHeaders(column: string | null): { headers: string | null; priority?: number } {
+  if (!column?.includes(PRIORITY_HEADER)) return { headers: column };
+  const { [PRIORITY_HEADER]: priority, ...others } = JSON.parse(column) as Record<string, unknown>;
+  if (!/^"?\d"?$/.test(JSON.stringify(priority ?? null))) return { headers: column };
+  return { headers: JSON.stringify(others), priority: Number(priority) };
+}
+
 function encode(
-  { queue, partition, transactionId, payload, headers, job }: Row,
+  { queue, partition, transactionId, payload, headers: column, job }: Row,
   mayFail: boolean,
 ): string {
+  const { headers, priority } = splitHeaders(column);
   const options =
     job === null ? undefined : (JSON.parse(job) as { id?: unknown; dependsOn?: unknown });
   // A job's own id tells a repeat already.
   const fields = {
     transactionId: options?.id ? undefined : transactionId,
     missingDependency: mayFail && options?.dependsOn ? 'fail' : undefined,
+    priority,
     ...options,
     queue,
     partition,

@@ -11,6 +11,9 @@ const TABLE_NAME = /^(?:([a-z_][a-z0-9_]{0,62})\.)?([a-z_][a-z0-9_]{0,49})$/;
 /** `install()` blocks writers while it indexes a table of 0.5.0, so it does that only up to this size. */
 const SMALL_TABLE_BYTES = 4 << 20;
 
+/** Holds a message's priority in the column `headers`, so that tables of 0.5.0 need no migration. No real header has this prefix. */
+export const PRIORITY_HEADER = 'queen-priority';
+
 /** The names of one outbox. All but `name` are quoted and qualified for SQL. */
 export interface Table {
   /** Also the channel of its notifications. */

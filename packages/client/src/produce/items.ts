@@ -8,6 +8,7 @@ import type { MessageHeaders } from '../input/headers.ts';
 import { otherKeys } from '../input/ignored-input.ts';
 import type { IgnoredInput } from '../input/ignored-input.ts';
 import { JsonText } from '../input/json-text.ts';
+import { isPriority, PRIORITY_RULE, readPriority } from '../input/priority.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { SchemaResult, StandardSchema } from '../input/schema.ts';
 import { mintId } from '../platform/ids.ts';
@@ -27,6 +28,8 @@ export interface Item {
   readonly headers: MessageHeaders | undefined;
   readonly delay?: Delay;
   readonly expectedOffset?: number;
+  /** Absent for 0. */
+  readonly priority?: number;
 }
 
 /** Where the items of a call go unless they say otherwise. */
@@ -37,7 +40,7 @@ export interface Destination {
 
 const ITEM_FRAME_LENGTH = '{"queue":"","partition":"","transactionId":"","payload":}'.length;
 
-const ENVELOPE_KEYS = ['partition', 'transactionId', 'headers', ...DELAY_KEYS, 'expectedOffset'];
+const ENVELOPE_KEYS = ['partition', 'transactionId', 'headers', ...DELAY_KEYS, 'expectedOffset', 'priority'];
 
 /** The keys of an envelope that are sent, by its payload key. Only a transaction stores a trace id. */
 const SENT_KEYS = {
@@ -74,8 +77,19 @@ export function readItems(
     const keys = otherKeys(envelope, SENT_KEYS[kind]['data' in envelope ? 'data' : 'payload']);
     if (keys !== undefined)
       ignored.report({ name: 'push()', queue, advice: ENVELOPE_ADVICE }, keys);
-    return withPlacement(item, readDelay(envelope), envelope);
+    const placed = withPlacement(item, readDelay(envelope), envelope);
+    const { priority } = envelope as PushEnvelope;
+    if (isPriority(priority)) return withPriority(placed, priority);
+    // Releases up to 0.5.0 ignored this key, whatever its value.
+    ignored.report({ name: 'push()', queue, advice: `use ${PRIORITY_RULE}` }, ['an invalid "priority"']);
+    return placed;
   });
+}
+
+/** Adds the priority, if it is above 0. Throws `invalid_argument`. */
+export function withPriority(item: Item, given: unknown): Item {
+  const priority = readPriority(given);
+  return priority === undefined ? item : { ...item, priority };
 }
 
 /** Adds the delay or the condition, if there is one. Throws `invalid_argument`. */
@@ -149,7 +163,8 @@ export function encodeItem(item: Item, payloadText: string, extra = ''): string 
   const headers = item.headers === undefined ? '' : `,"headers":${JSON.stringify(item.headers)}`;
   const delay = item.delay === undefined ? '' : `,${JSON.stringify(item.delay).slice(1, -1)}`;
   const condition = isConditional(item) ? `,"expectedOffset":${item.expectedOffset}` : '';
-  return `{"queue":${queue},"partition":${partition},"transactionId":${id},"payload":${payloadText}${headers}${delay}${condition}${extra}}`;
+  const priority = item.priority === undefined ? '' : `,"priority":${item.priority}`;
+  return `{"queue":${queue},"partition":${partition},"transactionId":${id},"payload":${payloadText}${headers}${delay}${condition}${priority}${extra}}`;
 }
 
 /** The length of {@link encodeItem}, apart from escapes in names. */

@@ -17,6 +17,11 @@ export interface PushEnvelope {
    * and rejects with a `ConflictError`. Not with a delay or a buffer.
    */
   readonly expectedOffset?: number | undefined;
+  /**
+   * From 0 (the default) to 9. Until a group has passed the message, its partition goes before those with a lower
+   * priority. The order within the partition stays. It takes effect from cluster version 7.
+   */
+  readonly priority?: number | undefined;
 }
 
 /** Keeps a message out of its partition for a time, by one of the two. It needs a broker of version 0.2.0. */

@@ -7,12 +7,12 @@ import { knownKeys, durationMs } from '../input/arguments.ts';
 import { JsonText } from '../input/json-text.ts';
 import { mintId } from '../platform/ids.ts';
 import { DELAY_KEYS, readDelay } from './delay.ts';
-import { readItem, withPlacement } from './items.ts';
+import { readItem, withPlacement, withPriority } from './items.ts';
 import type { Destination, Item } from './items.ts';
 import type { PushSettings } from './producer.ts';
 import type { BufferedResult, PushResult, SendOptions } from './push-types.ts';
 
-const OPTIONS = ['partition', 'transactionId', 'headers', 'delay', ...DELAY_KEYS, 'expectedOffset'];
+const OPTIONS = ['partition', 'transactionId', 'headers', 'delay', ...DELAY_KEYS, 'expectedOffset', 'priority'];
 
 /** What became of a message. */
 export type SendResult = { readonly transactionId: string } & (
@@ -43,7 +43,7 @@ export function readSend(data: unknown, options: SendOptions, destination: Desti
     duration === undefined ? options : { ...options, delayMs: durationMs('delay', duration) },
   );
   const item = readItem({ data, partition, transactionId, headers }, destination);
-  return withPlacement(item, delay, options);
+  return withPriority(withPlacement(item, delay, options), options.priority);
 }
 
 /** Gives a transaction's timer a delayed message, whose payload is `text`, under a new key. */
@@ -56,7 +56,7 @@ export function fillTimer<Timer extends TransactionTimer<unknown, unknown>>(
     throw invalidArgument('a message in a transaction takes a delay, not deliverAt');
   }
   timer.key(mintId()).partition(item.partition).txn(item.transactionId).headers(item.headers);
-  timer.delayMs(item.delay.delayMs).payload(new JsonText(text));
+  timer.delayMs(item.delay.delayMs).priority(item.priority).payload(new JsonText(text));
   return timer;
 }
 

@@ -7,6 +7,7 @@ import { withTraceContext } from '../../core/telemetry.ts';
 import { invalidArgument } from '../../errors.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { withMember } from '../../input/json-text.ts';
+import { readPriority } from '../../input/priority.ts';
 import { mintJobId } from '../../platform/ids.ts';
 import { encodePayload, readItem, validatePayloads } from '../../produce/items.ts';
 import type { Destination } from '../../produce/items.ts';
@@ -14,7 +15,7 @@ import type { SendOptions } from '../../produce/push-types.ts';
 import type { Submitted } from './jobs.ts';
 
 /** Options of `submit()`. */
-export interface SubmitOptions extends Pick<SendOptions, 'partition' | 'headers'> {
+export interface SubmitOptions extends Pick<SendOptions, 'partition' | 'headers' | 'priority'> {
   /** A repeat in the same partition returns the first job, for as long as its record lasts. */
   readonly transactionId?: string | number | undefined;
   /** While the queue has an unfinished job with this key, the call returns that one. */
@@ -38,6 +39,7 @@ const OPTIONS = [
   'dependsOn',
   'ttl',
   'keep',
+  'priority',
 ];
 
 /** The broker's limit for a TTL. */
@@ -102,6 +104,7 @@ export function encodeJob(
     dependsOn: dependsOn === undefined ? undefined : idsOf(dependsOn),
     ttlSeconds: ttl === undefined ? undefined : secondsOf('ttl', ttl),
     keepSeconds: keep === undefined ? undefined : secondsOf('keep', keep),
+    priority: readPriority(options.priority),
   };
   return withMember(job, 'payload', payload);
 }
