@@ -7,7 +7,22 @@ import { CURRENT, recordingsOf, RELEASES } from '../upgrade/releases.ts';
 import { exportsOf } from '../upgrade/surface/exports.ts';
 
 /** The public names that the next release adds, by entry point. */
-const ADDED: Record<string, string[]> = { client: ['JobRemovalOptions', 'PauseKeyError', 'Pool', 'PoolDefinition', 'PoolKey', 'PoolKeyDetail', 'PoolKeyList', 'PoolKeyPause', 'PoolList', 'PoolOverride', 'PoolOverrideList', 'StateBudget'] };
+const ADDED: Record<string, string[]> = {
+  client: [
+    'JobRemovalOptions',
+    'PauseKeyError',
+    'Pool',
+    'PoolDefinition',
+    'PoolKey',
+    'PoolKeyDetail',
+    'PoolKeyList',
+    'PoolKeyPause',
+    'PoolList',
+    'PoolOverride',
+    'PoolOverrideList',
+    'StateBudget',
+  ],
+};
 
 const ENTRY_POINTS = [
   // The console exports a page, and only the server uses the Kafka package.

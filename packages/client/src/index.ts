@@ -3,7 +3,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export { Admin } from './admin/admin.ts';
-export { NonRetryableError, PauseGroupError, PauseKeyError, RetryLaterError } from './consume/failure.ts';
+export {
+  NonRetryableError,
+  PauseGroupError,
+  PauseKeyError,
+  RetryLaterError,
+} from './consume/failure.ts';
 export { CONSUME_DEFAULTS } from './consume/handler.ts';
 export { POP_DEFAULTS } from './consume/pop.ts';
 export { Ephemeral, EPHEMERAL_QUEUE_NOT_FOUND } from './features/ephemeral.ts';

@@ -20,6 +20,7 @@ export {
   linkProblem,
   linkSummary,
 } from './admin/health-rules.ts';
+export { findPoolOverride } from './admin/pool-overrides.ts';
 export { QUEUE_OPTION_ROWS } from './queue/option-table.ts';
 export type { QueueOptionRow } from './queue/option-table.ts';
 export { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue/queue-defaults.ts';

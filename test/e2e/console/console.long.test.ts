@@ -18,6 +18,7 @@ import { jobCases } from './cases/jobs.ts';
 import { kafkaCases } from './cases/kafka.ts';
 import { overviewCases, startBacklog } from './cases/overview.ts';
 import { partitionCases } from './cases/partition.ts';
+import { poolCases } from './cases/pools.ts';
 import { queueCases } from './cases/queues.ts';
 import { scaleCases } from './cases/scale.ts';
 import { stateCases } from './cases/state.ts';
@@ -44,6 +45,7 @@ describe('on three nodes', () => {
   describe('a partition', () => partitionCases(scene));
   describe('consumer groups', () => groupCases(scene));
   describe('limits, pauses, repair and purge', () => flowControlCases(scene));
+  describe('pools', () => poolCases(scene));
   describe('dead letters', () => deadLetterCases(scene));
   describe('finding and changing', () => findCases(scene));
   describe('jobs', () => jobCases(scene));

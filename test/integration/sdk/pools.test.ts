@@ -56,7 +56,11 @@ describe('a priority', () => {
     'a condition': (queen) => queen.queue('q').push({ ...item, expectedOffset: 0 }),
     'a transaction': (queen) => queen.transaction().queue('q').push(item).commit(),
     'a delay in a transaction': (queen) =>
-      queen.transaction().queue('q').send(1, { ...urgent, delay: '1s' }).commit(),
+      queen
+        .transaction()
+        .queue('q')
+        .send(1, { ...urgent, delay: '1s' })
+        .commit(),
     'a job': (queen) => queen.queue('q').submit(1, urgent),
     'a job in a transaction': (queen) => queen.transaction().queue('q').submit(1, urgent).commit(),
     'a timer': (queen) => timer(queen),
@@ -79,22 +83,29 @@ describe('a priority', () => {
       const queue = queen.queue(name);
       await queue.push(['a', 'b', 'c'].map((partition) => ({ data: 0, partition })));
       await queue.push(item);
-      await queen.transaction().queue(name).push({ data: 1, partition: 'top', priority: 9 }).commit();
+      await queen
+        .transaction()
+        .queue(name)
+        .push({ data: 1, partition: 'top', priority: 9 })
+        .commit();
       for (const partition of ['top', 'urgent'])
         expect(await queue.partitions(1).batch(1).pop()).toMatchObject([{ partition }]);
     },
   );
 
-  test.each([10, -1, 1.5, 'high', '5'])('of %j is ignored by push(), and refused elsewhere', async (bad) => {
-    const { queen, queue, errors } = await scene();
-    const priority = bad as number;
-    await queue().push([1, 2].map((data) => ({ data, priority })));
-    expect(errors).toEqual([expect.stringContaining('a whole number from 0 to 9')]);
-    await expect(queue().send(3, { priority })).rejects.toThrow('priority must be');
-    await expect(queue().submit(3, { priority })).rejects.toThrow('priority must be');
-    expect(() => queen.timer('q').priority(priority)).toThrow('priority must be');
-    expect(await queue().batch(5).pop()).toHaveLength(2);
-  });
+  test.each([10, -1, 1.5, 'high', '5'])(
+    'of %j is ignored by push(), and refused elsewhere',
+    async (bad) => {
+      const { queen, queue, errors } = await scene();
+      const priority = bad as number;
+      await queue().push([1, 2].map((data) => ({ data, priority })));
+      expect(errors).toEqual([expect.stringContaining('a whole number from 0 to 9')]);
+      await expect(queue().send(3, { priority })).rejects.toThrow('priority must be');
+      await expect(queue().submit(3, { priority })).rejects.toThrow('priority must be');
+      expect(() => queen.timer('q').priority(priority)).toThrow('priority must be');
+      expect(await queue().batch(5).pop()).toHaveLength(2);
+    },
+  );
 
   test('in a bare payload is only data', async () => {
     const { queen, queue, errors } = await scene();
@@ -118,7 +129,8 @@ describe.each(['ordered', 'pop'] as const)('PauseKeyError in %s mode', (mode) =>
       .workerId('ada')
       .each()
       .consume(({ partition }) => {
-        if (partition === 'a/1' && (throwCount += 1) <= 2) throw new PauseKeyError('10s', 'got a 429');
+        if (partition === 'a/1' && (throwCount += 1) <= 2)
+          throw new PauseKeyError('10s', 'got a 429');
         done[partition] = Math.round((clock.now() - startMs) / 1000);
       });
     await clock.advance(1000);
@@ -132,11 +144,14 @@ describe.each(['ordered', 'pop'] as const)('PauseKeyError in %s mode', (mode) =>
     return { done, errors: it.errors };
   }
 
-  test.each(['send', 'submit'] as const)('pauses one key after %s(), and uses up no retry', async (kind) => {
-    const { done, errors } = await run((queen) => queen.admin.setPool('p', POOL), kind);
-    expect([done['a/1'], done['b/1'], errors]).toEqual([20, 1, []]);
-    expect(done['a/2']).toBeGreaterThanOrEqual(10);
-  });
+  test.each(['send', 'submit'] as const)(
+    'pauses one key after %s(), and uses up no retry',
+    async (kind) => {
+      const { done, errors } = await run((queen) => queen.admin.setPool('p', POOL), kind);
+      expect([done['a/1'], done['b/1'], errors]).toEqual([20, 1, []]);
+      expect(done['a/2']).toBeGreaterThanOrEqual(10);
+    },
+  );
 
   test('pauses the partition of a group without a pool, and says so once', async () => {
     expect(await run(async () => {}, 'send')).toEqual({
@@ -164,8 +179,13 @@ test('PauseKeyError pauses every key of a batch in pop mode', async () => {
 test('PauseKeyError pauses the partition on a broker without pools', async () => {
   const it = await scene(1);
   const queen = intercepted(it, (path, forward) =>
-    path.endsWith('/pause-key') ? it.broker.fetch('/api/v1/unknown', { method: 'POST' }) : forward(),
+    path.endsWith('/pause-key')
+      ? it.broker.fetch('/api/v1/unknown', { method: 'POST' })
+      : forward(),
   );
-  void queen.queue('q').group('g').consume(() => Promise.reject(new PauseKeyError('1h')));
+  void queen
+    .queue('q')
+    .group('g')
+    .consume(() => Promise.reject(new PauseKeyError('1h')));
   await eventually('the pause', async () => (await it.explain()).reason === 'paused');
 });

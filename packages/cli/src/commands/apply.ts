@@ -30,6 +30,7 @@ const OTHER_COLUMNS: readonly Column<Applied>[] = [
 
 /** Shown only if a row has a value for them. */
 const RARE_COLUMNS: readonly Column<Applied>[] = [
+  { header: 'POOL', value: (row) => row.pool },
   { header: 'EPHEMERAL', value: (row) => row.ephemeral },
   { header: 'QUOTA', value: (row) => row.quota },
   { header: 'KEY', value: (row) => row.key },

@@ -27,7 +27,7 @@ const LISTED_MAX = 10_000;
 const UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
 /** Commander replaces a null that a parser returns. */
-const OFF = 'off';
+export const OFF = 'off';
 
 interface PauseOptions extends ConnectionOptions {
   readonly partition?: string;
@@ -51,7 +51,12 @@ export const FLOW_COLUMNS: readonly Column<FlowControl>[] = [
 ];
 
 /** Who paused, when, for how long and why. */
-export function pauseText({ by, at, until, reason }: NonNullable<FlowControl['pause']>): string {
+export function pauseText({
+  by,
+  at,
+  until,
+  reason,
+}: Omit<NonNullable<FlowControl['pause']>, 'scope'>): string {
   const end = until === null ? 'until resumed' : `until ${shortTime(until)}`;
   return `${by ? `by ${by} ` : ''}at ${shortTime(at)}, ${end}${reason ? `: ${reason}` : ''}`;
 }
@@ -198,8 +203,10 @@ export function addLimit(parent: Command, context: CliContext): void {
     .argument('<queue>', 'the queue', parseName)
     .option('--rate <rate>', 'such as 100/s, 5/10m, 100/s,burst=10, or off', parseRateLimit)
     .option('--partition-rate <rate>', 'the same for each partition', parseRateLimit)
-    .option('--max-in-flight <count>', 'messages that all workers may hold, or off', (text) =>
-      text === OFF ? OFF : parseCount(text),
+    .option(
+      '--max-in-flight <count>',
+      'messages that all workers may hold, or off',
+      parseCountLimit,
     )
     .action((group: string, queue: string, options: LimitOptions) =>
       withBroker(context, options, async ({ queen, out }) => {
@@ -230,7 +237,8 @@ export function addLimit(parent: Command, context: CliContext): void {
 
 const NEW_GROUP = 'This group has never popped from the queue: check its name.';
 
-function noteBurst(out: Session['out'], flag: string, rate: LimitOptions['rate']): void {
+/** Explains the default burst of a rate that has just been set. */
+export function noteBurst(out: Session['out'], flag: string, rate: LimitOptions['rate']): void {
   if (rate === undefined || rate === OFF || rate.burst !== undefined || rate.count === 1) return;
   out.note(
     `The burst defaults to the count: after a quiet time ${rate.count} start at once, and up to ${2 * rate.count} in the first period. ` +
@@ -240,13 +248,19 @@ function noteBurst(out: Session['out'], flag: string, rate: LimitOptions['rate']
 
 /** Limits that the command line does not name stay as they are. */
 function merged(current: FlowControl, options: LimitOptions): GroupLimits {
-  const pick = <T>(given: T | typeof OFF | undefined, kept: T | null): T | null =>
-    given === OFF ? null : (given ?? kept);
   return {
-    rate: pick<RateLimit>(options.rate, current.rate),
-    partitionRate: pick<RateLimit>(options.partitionRate, current.partitionRate),
-    maxInFlight: pick<number>(options.maxInFlight, current.maxInFlight),
+    rate: limitOf<RateLimit>(options.rate, current.rate),
+    partitionRate: limitOf<RateLimit>(options.partitionRate, current.partitionRate),
+    maxInFlight: limitOf<number>(options.maxInFlight, current.maxInFlight),
   };
+}
+
+/** The limit after a flag: removed by `off`, and kept without the flag. */
+export function limitOf<T>(
+  given: T | typeof OFF | undefined,
+  kept: T | null | undefined,
+): T | null {
+  return given === OFF ? null : (given ?? kept ?? null);
 }
 
 function report(
@@ -265,7 +279,13 @@ function subjectOf(state: FlowControl | PartitionPauseChange): string {
   return group === null ? `Queue ${queue}` : `Group ${group} of ${queue}`;
 }
 
-function parseRateLimit(text: string): RateLimit | typeof OFF {
+/** A count, or `off`. */
+export function parseCountLimit(text: string): number | typeof OFF {
+  return text === OFF ? OFF : parseCount(text);
+}
+
+/** A rate such as `100/s`, or `off`. */
+export function parseRateLimit(text: string): RateLimit | typeof OFF {
   if (text === OFF) return OFF;
   const [, count, period = '', burst] = /^(\d+)\/([^,]*[a-z])(?:,burst=(\d+))?$/.exec(text) ?? [];
   const perMs = durationOf(/^[a-z]+$/.test(period) ? `1${period}` : period);
@@ -276,7 +296,7 @@ function parseRateLimit(text: string): RateLimit | typeof OFF {
 }
 
 /** A rate as `--rate` takes it. */
-function rateText(rate: FlowControl['rate']): string | null {
+export function rateText(rate: FlowControl['rate']): string | null {
   if (rate === null) return null;
   const { count, perMs, burst } = rate;
   const [unit, unitMs] = Object.entries(UNITS).find(([, ms]) => perMs % ms === 0)!;

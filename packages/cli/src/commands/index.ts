@@ -21,6 +21,7 @@ import { addKafka } from './kafka.ts';
 import { addKey } from './key.ts';
 import { addKv, addLock } from './kv.ts';
 import { addOutbox } from './outbox.ts';
+import { addPool } from './pool.ts';
 import { addPop } from './pop.ts';
 import { addPush } from './push.ts';
 import { addQueue } from './queue.ts';
@@ -56,7 +57,7 @@ export const COMMANDS: Readonly<Record<string, readonly AddCommand[]>> = {
     addWhy,
     addTrace,
   ],
-  'Queues and groups:': [addQueue, addApply, addExport, addGroup, addErase, addKafka],
+  'Queues and groups:': [addQueue, addApply, addExport, addGroup, addPool, addErase, addKafka],
   'State:': [addJob, addKv, addLock, addTimer, addSchedule, addStream],
   'Operations:': [addCluster, addDoctor, addBackup, addRecover, addStandby],
   'Setup:': [addConfig, addToken, addKey, addCompletion],

@@ -81,6 +81,11 @@ export function addPush(program: Command, context: CliContext): void {
         .argParser(wholeNumber(0, Number.MAX_SAFE_INTEGER))
         .conflicts(['partitionKey', 'delay', 'deliverAt']),
     )
+    .option(
+      '--priority <number>',
+      'from 0 to 9; their partitions go before lower ones',
+      wholeNumber(0, 9),
+    )
     .option('--envelope', 'lines are {"data", "partition", "transactionId", "headers"}')
     .addOption(new Option('--format <format>', 'of the input (default: detected)').choices(FORMATS))
     .option('--delimiter <character>', 'of CSV, or "tab" (default: detected)', parseDelimiter)

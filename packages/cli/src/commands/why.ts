@@ -5,12 +5,13 @@ import type { Command } from 'commander';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions, Session } from '../conventions/connection.ts';
 import { withExamples } from '../conventions/help.ts';
-import { formatBytes, formatDuration } from '../conventions/text.ts';
+import { formatBytes, formatDuration, plural } from '../conventions/text.ts';
 import { parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
-import { pauseText } from './flow-control.ts';
+import { pauseText, rateText } from './flow-control.ts';
 import { QUEUE_MODE, requireGroups } from './lookups.ts';
 import { shortTime } from './message-columns.ts';
+import { keyText, slotsText } from './pool-keys.ts';
 
 /** Adds the command. */
 export function addWhy(program: Command, context: CliContext): void {
@@ -55,6 +56,21 @@ export function holdText({
   return `the unsettled message at offset ${offset} holds ${messages} settled (about ${formatBytes(bytes)})`;
 }
 
+function poolFieldsOf(pool: NonNullable<Explanation['pool']>): [string, unknown][] {
+  return [
+    ['Pool', pool.name],
+    ['Key', keyText(pool.key)],
+    ['Key slots', slotsText(pool)],
+    ['Key rate', rateText(pool.rate) ?? undefined],
+    ['Held by', pool.heldBy ?? undefined],
+    ['Key paused', pool.pause ? pauseText(pool.pause) : undefined],
+    ...pool.holders.map(({ queue, group, partition, slots }): [string, unknown] => [
+      'Slot holder',
+      `${partition} in ${queue}, group ${group ?? QUEUE_MODE} (${plural(slots, 'slot')})`,
+    ]),
+  ];
+}
+
 function fieldsOf(why: Explanation): [string, unknown][] {
   const { lease, holder, failures, receipts } = why;
   const leaseText = (it: NonNullable<typeof lease>): string =>
@@ -65,6 +81,7 @@ function fieldsOf(why: Explanation): [string, unknown][] {
     ['Reason', why.reason],
     ['Until', shortTime(why.until)],
     ['Paused', why.pause && pauseText(why.pause)],
+    ...(why.pool ? poolFieldsOf(why.pool) : []),
     ['Offsets', `cursor ${why.cursor ?? 'none'}, retained from ${why.logStart}, next ${why.tail}`],
     ['Pending', `${why.pending} (${why.inFlight} in flight, ${why.ready} ready)`],
     ['Lag', formatDuration(why.lagSeconds)],

@@ -13,6 +13,8 @@ import { planGroup } from './groups.ts';
 import { planKey } from './keys.ts';
 import { readManifests } from './manifest.ts';
 import type { Manifest, QueueManifest } from './manifest.ts';
+import { fetchPools, planPool } from './pools.ts';
+import type { Pools } from './pools.ts';
 import { planQueue } from './queues.ts';
 import { fetchQuotas, planQuota } from './quotas.ts';
 import type { TenantQuotas } from './quotas.ts';
@@ -20,6 +22,7 @@ import { planSchedule } from './schedules.ts';
 
 /** The capability that a kind of object needs. */
 const CAPABILITIES: Partial<Record<Manifest['kind'], string>> = {
+  pool: 'pools',
   schedule: 'schedules',
   key: 'clientTokens',
   quota: 'tenants',
@@ -29,6 +32,7 @@ const CAPABILITIES: Partial<Record<Manifest['kind'], string>> = {
 export interface Applied {
   readonly queue?: string;
   readonly group?: string;
+  readonly pool?: string;
   readonly schedule?: string;
   readonly ephemeral?: string;
   readonly key?: string;
@@ -140,6 +144,7 @@ async function refuseNoticeCycles(
 /** Returns a function that compares one object with the broker. It reads each listing once. */
 function plannerOf(queen: Queen, force: boolean): (manifest: Manifest) => Promise<Plan> {
   let declarations: Declarations | undefined;
+  let pools: Pools | undefined;
   let quotas: TenantQuotas | undefined;
   const newKeyNames = new Map<string, string>();
   return async ({ source, line, ...it }) => {
@@ -148,6 +153,8 @@ function plannerOf(queen: Queen, force: boolean): (manifest: Manifest) => Promis
         return planQueue(queen, { ...it, source, line }, force);
       case 'group':
         return planGroup(queen, it);
+      case 'pool':
+        return planPool(queen, { ...it, source, line }, (pools ??= await fetchPools(queen)));
       case 'schedule':
         return planSchedule(queen, it);
       case 'ephemeral':

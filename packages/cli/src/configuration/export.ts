@@ -8,6 +8,7 @@ import { present } from './changes.ts';
 import { fetchDeclarations } from './ephemeral.ts';
 import { fetchGroup } from './groups.ts';
 import { fetchKeys } from './keys.ts';
+import { fetchOverrides, fetchPools } from './pools.ts';
 import { fetchQuotas } from './quotas.ts';
 import { fetchSchedule } from './schedules.ts';
 import { exported, readsOf, withoutInherited } from './routes.ts';
@@ -18,7 +19,7 @@ const UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 /** What JSON leaves unescaped, although YAML forbids it or a terminal acts on it. */
 const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
-/** Yields one YAML document for each queue, each group with a mode, limits or a filter, each schedule, and each declared ephemeral queue. */
+/** Yields one YAML document for each queue, each group with a mode, limits or a filter, each pool, each schedule, and each declared ephemeral queue. */
 export async function* exportAll(queen: Queen): AsyncGenerator<string> {
   const groups = await groupNames(queen);
   for (const { name, namespace, task, options, route } of (await listQueues(queen)).sort((a, b) =>
@@ -53,6 +54,8 @@ export async function* exportAll(queen: Queen): AsyncGenerator<string> {
         yield documentOf({ kind: 'Group', queue: name, name: group, where, ...settings });
     }
   }
+  for (const [name, pool] of await fetchPools(queen))
+    yield documentOf({ kind: 'Pool', name, ...pool, overrides: await fetchOverrides(queen, name) });
   let after: string | null = null;
   do {
     const page: ScheduleList = await queen.schedules.list({ limit: PAGE_SIZE, after });

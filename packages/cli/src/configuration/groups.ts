@@ -32,13 +32,13 @@ export interface GroupManifest extends GroupSettings {
   readonly name: string;
 }
 
-const positive = checked<number>('a whole number above 0', (it) => isWhole(it) && it !== 0);
+export const positive = checked<number>('a whole number above 0', (it) => isWhole(it) && it !== 0);
 const wholes = checked<number[]>(
   'a list of whole numbers',
   (it) => Array.isArray(it) && it.every(isWhole),
 );
 
-const rate: Field<NonNullable<GroupLimits['rate']>> = (reading, node, name) => {
+export const rate: Field<NonNullable<GroupLimits['rate']>> = (reading, node, name) => {
   const given = mapping({ count: positive, perMs: positive, burst: positive }, 'count', 'perMs')(
     reading,
     node,

@@ -1,4 +1,4 @@
-// The file of `apply`: queues, groups, schedules and quotas in YAML or JSON, as documents or as a list.
+// The file of `apply`: queues, groups, pools, schedules and quotas in YAML or JSON, as documents or as a list.
 
 import type { QueueConfig } from '@queen-ts/client';
 import { isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml';
@@ -12,6 +12,8 @@ import { readGroup } from './groups.ts';
 import type { GroupManifest } from './groups.ts';
 import { readKey } from './keys.ts';
 import type { KeyManifest } from './keys.ts';
+import { readPool } from './pools.ts';
+import type { PoolManifest } from './pools.ts';
 import { readQuota } from './quotas.ts';
 import type { QuotaManifest } from './quotas.ts';
 import { readSchedule } from './schedules.ts';
@@ -38,6 +40,7 @@ export interface QueueManifest {
 type Wanted =
   | QueueManifest
   | GroupManifest
+  | PoolManifest
   | ScheduleManifest
   | EphemeralManifest
   | QuotaManifest
@@ -47,6 +50,7 @@ type Wanted =
 const ORDER: Readonly<Record<Wanted['kind'], number>> = {
   queue: 0,
   group: 1,
+  pool: 1,
   schedule: 1,
   ephemeral: 1,
   quota: 2,
@@ -101,6 +105,7 @@ function readObject(reading: Reading, node: unknown): Wanted {
   const kind = isMap(node) ? String(node.get('kind')).toLowerCase() : '';
   if (kind === 'group') return readGroup(reading, node);
   if (kind === 'ephemeralqueue') return readEphemeral(reading, node);
+  if (kind === 'pool') return readPool(reading, node);
   if (kind === 'key') return readKey(reading, node);
   if (kind === 'quota') return readQuota(reading, node);
   return kind === 'schedule' ? readSchedule(reading, node) : readQueue(reading, node);
@@ -125,7 +130,7 @@ function readQueue(reading: Reading, node: unknown): QueueManifest {
     } else if (field !== 'kind') {
       throw fail(key, `unexpected field "${field}": ${SHAPE}`);
     } else if (String(value).toLowerCase() !== 'queue') {
-      throw fail(key, 'kind must be Queue, Group, Schedule, EphemeralQueue, Key or Quota');
+      throw fail(key, 'kind must be Queue, Group, Schedule, EphemeralQueue, Pool, Key or Quota');
     }
   }
   if (!labels.name) throw fail(node, `name is missing: ${SHAPE}`);

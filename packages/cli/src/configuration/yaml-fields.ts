@@ -60,6 +60,15 @@ export function mapping<T, Required extends keyof T & string = never>(
   };
 }
 
+/** A list of such items. */
+export function list<T>(item: Field<T>): Field<T[]> {
+  return (reading, given, name) => {
+    const node = resolved(reading, given);
+    if (!isSeq(node)) throw reading.fail(given, `${name} must be a list`);
+    return node.items.map((it) => item(reading, it, `an item of ${name}`));
+  };
+}
+
 /** A mapping of any names to texts. */
 export const texts: Field<Record<string, string>> = (reading, node, name) => {
   const entries = [...entriesOf(reading, node, `${name} must map names to texts`)];

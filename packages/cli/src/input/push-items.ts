@@ -23,6 +23,7 @@ export interface ItemOptions {
   /** In milliseconds. */
   readonly delay?: number;
   readonly deliverAt?: string;
+  readonly priority?: number;
   readonly header?: Readonly<Record<string, string>>;
 }
 
@@ -34,6 +35,7 @@ export interface Item {
   readonly headers: Readonly<Record<string, string>> | undefined;
   readonly delayMs: number | undefined;
   readonly deliverAt: string | undefined;
+  readonly priority: number | undefined;
 }
 
 /** Takes valid JSON text. Throws a CliError that says what is wrong with it. Options win over the envelope. */
@@ -54,6 +56,7 @@ export function readItem(text: string, options: ItemOptions): Item {
     headers: Object.keys(headers).length === 0 ? undefined : headers,
     delayMs: options.delay,
     deliverAt: options.deliverAt,
+    priority: options.priority,
   };
 }
 

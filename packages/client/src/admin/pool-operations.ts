@@ -65,7 +65,10 @@ export class PoolOperations extends QueueOperations {
    * @example
    * await queen.admin.setPool('llm', { key: '{key}', groups: [{ queue: 'pages' }], perKey: { concurrency: 3 } });
    */
-  async setPool(name: string, definition: PoolDefinition): Promise<{ changed: boolean; pool: Pool }> {
+  async setPool(
+    name: string,
+    definition: PoolDefinition,
+  ): Promise<{ changed: boolean; pool: Pool }> {
     return this.#http.configure('PUT', api`/pools/${name}`, definition);
   }
 
@@ -85,7 +88,11 @@ export class PoolOperations extends QueueOperations {
   }
 
   /** Replaces the override of a key. It applies to the backlog at once. */
-  async setPoolKey(pool: string, key: string, override: PoolOverride): Promise<{ changed: boolean }> {
+  async setPoolKey(
+    pool: string,
+    key: string,
+    override: PoolOverride,
+  ): Promise<{ changed: boolean }> {
     return this.#http.configure('PUT', api`/pools/${pool}/keys/${key}`, override);
   }
 

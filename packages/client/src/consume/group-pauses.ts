@@ -1,6 +1,5 @@
 // Pauses a worker's group or a key of its pool, when its handler throws a `PauseGroupError` or a `PauseKeyError`.
 
-import type { PauseOptions } from '../admin/queue-operations.ts';
 import type { Connection } from '../core/connection.ts';
 import type { QueenError } from '../errors.ts';
 import { api } from '../http/paths.ts';
@@ -41,7 +40,11 @@ export class GroupPauses {
     this.epoch += 1;
     try {
       if (scope === 'group')
-        await this.#connection.http.write('POST', `${await this.#groupPath(messages[0]!)}/pause`, pause);
+        await this.#connection.http.write(
+          'POST',
+          `${await this.#groupPath(messages[0]!)}/pause`,
+          pause,
+        );
       else
         // In pop mode a batch may span partitions.
         for (const message of new Map(messages.map((it) => [it.partitionId, it])).values())
@@ -56,7 +59,7 @@ export class GroupPauses {
     this.epoch += 1;
   }
 
-  async #pauseKey(message: Message, pause: PauseOptions): Promise<void> {
+  async #pauseKey(message: Message, pause: object): Promise<void> {
     const { http, log } = this.#connection;
     const path = await this.#groupPath(message, message.partition);
     try {

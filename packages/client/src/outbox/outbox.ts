@@ -20,14 +20,30 @@ import { startRelay } from './relay.ts';
 import type { Relay, RelayOptions } from './relay.ts';
 import { readStatus } from './status.ts';
 import type { OutboxStatus } from './status.ts';
-import { installationOf, PRIORITY_HEADER, replaces, schemaOf, tableNamed, upgradeTable } from './table.ts';
+import {
+  installationOf,
+  PRIORITY_HEADER,
+  replaces,
+  schemaOf,
+  tableNamed,
+  upgradeTable,
+} from './table.ts';
 import type { Table } from './table.ts';
 import { prismaOptionsOf } from './url.ts';
 
 const SENT_POLL = { baseMs: 5, capMs: 500 };
 
 const SEND_OPTIONS = ['partition', 'headers', 'transactionId', 'priority'];
-const SUBMIT_OPTIONS = ['partition', 'headers', 'group', 'delay', 'dependsOn', 'ttl', 'keep', 'priority'];
+const SUBMIT_OPTIONS = [
+  'partition',
+  'headers',
+  'group',
+  'delay',
+  'dependsOn',
+  'ttl',
+  'keep',
+  'priority',
+];
 
 export interface OutboxOptions {
   /** A name or `schema.name`. Default: `queen_outbox`. */
@@ -36,7 +52,10 @@ export interface OutboxOptions {
   readonly openTelemetry?: OpenTelemetryApi | undefined;
 }
 
-export type OutboxSendOptions = Pick<SendOptions, 'partition' | 'headers' | 'transactionId' | 'priority'>;
+export type OutboxSendOptions = Pick<
+  SendOptions,
+  'partition' | 'headers' | 'transactionId' | 'priority'
+>;
 
 /** `key` and `transactionId` are missing, because with them the broker might choose another job than the id names. */
 export interface OutboxSubmitOptions extends Omit<SubmitOptions, 'key' | 'transactionId'> {
@@ -185,12 +204,16 @@ export class Outbox {
     return isKept ? this.#table : table;
   }
 
-  #newRow({ queue, priority: given, ...envelope }: OutboxRow<OutboxSendOptions>, job?: object): NewRow {
+  #newRow(
+    { queue, priority: given, ...envelope }: OutboxRow<OutboxSendOptions>,
+    job?: object,
+  ): NewRow {
     const item = readItem(envelope, { queue, partition: undefined });
-    const { partition, transactionId, headers: own } = withTraceContext(
-      item,
-      this.#telemetry?.activeHeaders(),
-    );
+    const {
+      partition,
+      transactionId,
+      headers: own,
+    } = withTraceContext(item, this.#telemetry?.activeHeaders());
     const priority = readPriority(given);
     const headers = priority === undefined ? own : { ...own, [PRIORITY_HEADER]: String(priority) };
     return { queue, partition, transactionId, headers, job, payload: encodePayload(item.payload) };

@@ -40,7 +40,14 @@ export interface Destination {
 
 const ITEM_FRAME_LENGTH = '{"queue":"","partition":"","transactionId":"","payload":}'.length;
 
-const ENVELOPE_KEYS = ['partition', 'transactionId', 'headers', ...DELAY_KEYS, 'expectedOffset', 'priority'];
+const ENVELOPE_KEYS = [
+  'partition',
+  'transactionId',
+  'headers',
+  ...DELAY_KEYS,
+  'expectedOffset',
+  'priority',
+];
 
 /** The keys of an envelope that are sent, by its payload key. Only a transaction stores a trace id. */
 const SENT_KEYS = {
@@ -81,7 +88,9 @@ export function readItems(
     const { priority } = envelope as PushEnvelope;
     if (isPriority(priority)) return withPriority(placed, priority);
     // Releases up to 0.5.0 ignored this key, whatever its value.
-    ignored.report({ name: 'push()', queue, advice: `use ${PRIORITY_RULE}` }, ['an invalid "priority"']);
+    ignored.report({ name: 'push()', queue, advice: `use ${PRIORITY_RULE}` }, [
+      'an invalid "priority"',
+    ]);
     return placed;
   });
 }

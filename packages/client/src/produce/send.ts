@@ -12,7 +12,15 @@ import type { Destination, Item } from './items.ts';
 import type { PushSettings } from './producer.ts';
 import type { BufferedResult, PushResult, SendOptions } from './push-types.ts';
 
-const OPTIONS = ['partition', 'transactionId', 'headers', 'delay', ...DELAY_KEYS, 'expectedOffset', 'priority'];
+const OPTIONS = [
+  'partition',
+  'transactionId',
+  'headers',
+  'delay',
+  ...DELAY_KEYS,
+  'expectedOffset',
+  'priority',
+];
 
 /** What became of a message. */
 export type SendResult = { readonly transactionId: string } & (

@@ -11,6 +11,7 @@ import { GroupsPage } from '../pages/groups/groups-page.tsx';
 import { KeysPage } from '../pages/keys/keys-page.tsx';
 import { OverviewPage } from '../pages/overview/overview-page.tsx';
 import { PartitionPage } from '../pages/partition/partition-page.tsx';
+import { PoolPage, PoolsPage } from '../pages/pools/pool-pages.tsx';
 import { PushAction } from '../pages/queues/push-action.tsx';
 import { QueuePage } from '../pages/queues/queue-page.tsx';
 import { QueuesPage } from '../pages/queues/queues-page.tsx';
@@ -36,6 +37,8 @@ const PAGES = new Map<string, (first: string, second: string) => ReactNode>([
   ['find', () => <FindPage />],
   ['groups', () => <GroupsPage />],
   ['groups/*/queues/*', (group, queue) => <GroupPage group={group} queue={queue} />],
+  ['pools', () => <PoolsPage />],
+  ['pools/*', (name) => <PoolPage name={name} />],
   ['jobs', () => <JobsPage />],
   ['dead-letters', () => <DeadLetterQueuesPage />],
   ['dead-letters/*', (queue) => <DeadLettersPage queue={queue} />],

@@ -23,6 +23,7 @@ export const SECTIONS: readonly Section[] = [
   { segment: 'queues', label: 'Queues', icon: 'queues', needs: 'read', heading: 'Messaging' },
   { segment: 'find', label: 'Find messages', icon: 'search', needs: 'read' },
   { segment: 'groups', label: 'Consumer groups', icon: 'groups', needs: 'read' },
+  { segment: 'pools', label: 'Pools', icon: 'pools', needs: 'read' },
   { segment: 'jobs', label: 'Jobs', icon: 'good', needs: 'read' },
   { segment: 'dead-letters', label: 'Dead letters', icon: 'deadLetters', needs: 'read' },
   { segment: 'ephemeral', label: 'Ephemeral queues', icon: 'ephemeral', needs: 'read' },

@@ -10,6 +10,7 @@ const PATHS = {
   queues: 'M4 5h16v4H4zM4 14h16M4 19h16',
   groups:
     'M5.5 8a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0M3 20c0-7 12-7 12 0M16 5c3 1 3 5 0 6M18 15c2 1 3 2.5 3 5',
+  pools: `${CIRCLE}M12 3v9l7.8 4.5M12 12l-7.8 4.5`,
   deadLetters: 'M21 12V5H3v14h9M3 6l9 7 9-7M16 16l5 5M21 16l-5 5',
   ephemeral: 'M13 3 5 14h6l-1 7 9-12h-7z',
   cluster: 'M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01',

@@ -81,6 +81,7 @@ export function accessCases(scene: () => Scene): void {
     await link(page, 'Dead letters').click();
     await expectText(main, /No dead letters.*'dlq'/);
     const examples = {
+      Pools: /No pools.*\.setPool\(/,
       Jobs: /There are no jobs.*\.submit\(/,
       Traces: /No traces yet.*message\.trace\(/,
       KV: /No keys yet.*queen\.kv\.put\(/,

@@ -52,7 +52,8 @@ export function Limits({ group, queue }: GroupOnQueue): ReactNode {
   );
 }
 
-function rateText(rate: FlowControl['rate']): string {
+/** A rate in words. */
+export function rateText(rate: FlowControl['rate']): string {
   if (rate === null) return UNLIMITED;
   return `${formatCount(rate.count)} in ${rate.perMs / 1000} s, at most ${formatCount(rate.burst)} at once`;
 }
@@ -88,7 +89,8 @@ function LimitsDialog({
   );
 }
 
-function RateFields(props: {
+/** The three fields of a rate. */
+export function RateFields(props: {
   readonly label: string;
   readonly draft: RateDraft;
   readonly onChange: (draft: RateDraft) => void;
@@ -108,9 +110,10 @@ function RateFields(props: {
   );
 }
 
-function draftOf(rate: FlowControl['rate']): RateDraft {
+/** A rate as its fields show it. */
+export function draftOf(rate: RateLimit | null): RateDraft {
   if (rate === null) return { count: '', seconds: '1', burst: '' };
-  const { count, perMs, burst } = rate;
+  const { count, perMs, burst = count } = rate;
   return {
     count: `${count}`,
     seconds: `${perMs / 1000}`,
@@ -118,7 +121,8 @@ function draftOf(rate: FlowControl['rate']): RateDraft {
   };
 }
 
-function rateOf({ count, seconds, burst }: RateDraft): RateLimit | undefined {
+/** The rate that was typed. */
+export function rateOf({ count, seconds, burst }: RateDraft): RateLimit | undefined {
   if (count === '') return undefined;
   return {
     count: Number(count),
@@ -127,6 +131,7 @@ function rateOf({ count, seconds, burst }: RateDraft): RateLimit | undefined {
   };
 }
 
-function numberOf(text: string): number | undefined {
+/** Undefined for an empty field. */
+export function numberOf(text: string): number | undefined {
   return text === '' ? undefined : Number(text);
 }

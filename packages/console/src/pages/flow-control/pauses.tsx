@@ -1,7 +1,7 @@
 // Pauses of queues and groups: the notice that says who paused, and the actions that pause and resume.
 
 import { QueenError } from '@queen-ts/client';
-import type { Explanation, FlowControl, FlowControlList } from '@queen-ts/client';
+import type { Explanation, FlowControl, FlowControlList, PauseOptions } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -127,25 +127,42 @@ function scopeOf({ group, partition }: Omit<Target, 'queue'>): string {
 
 function PauseDialog(target: Target): ReactNode {
   const { queue, group, partition } = target;
+  const pause = (options: PauseOptions): Promise<unknown> =>
+    group
+      ? partition
+        ? queen.admin.pausePartition(queue, group, partition, options)
+        : queen.admin.pauseGroup(queue, group, options)
+      : queen.admin.pauseQueue(queue, options);
+  return (
+    <PauseForm
+      scope={scopeOf(target)}
+      name={partition ?? (group ? groupLabel(group) : queue)}
+      pause={pause}
+    >
+      {group ? <Subject>{groupLabel(group)}</Subject> : 'Every group'} stops getting messages from{' '}
+      <Subject>{partition ?? queue}</Subject>.
+    </PauseForm>
+  );
+}
+
+/** The dialog of any pause. `children` is a sentence that says what stops. */
+export function PauseForm(props: {
+  readonly scope: string;
+  readonly name: string;
+  readonly pause: (options: PauseOptions) => Promise<unknown>;
+  readonly children: ReactNode;
+}): ReactNode {
   const [end, setEnd] = useState<'resumed' | 'timed'>('resumed');
   const [minutes, setMinutes] = useState('15');
   const [reason, setReason] = useState('');
   const run = async (): Promise<string> => {
     const durationMs = end === 'timed' ? Math.round(Number(minutes) * MINUTE_MS) : undefined;
-    const options = { durationMs, reason, by: 'console' };
-    await (group
-      ? partition
-        ? queen.admin.pausePartition(queue, group, partition, options)
-        : queen.admin.pauseGroup(queue, group, options)
-      : queen.admin.pauseQueue(queue, options));
-    return `Paused ${partition ?? (group ? groupLabel(group) : queue)}.`;
+    await props.pause({ durationMs, reason, by: 'console' });
+    return `Paused ${props.name}.`;
   };
   return (
-    <Confirm title={`Pause ${scopeOf(target)}`} verb="Pause" run={run}>
-      <p>
-        {group ? <Subject>{groupLabel(group)}</Subject> : 'Every group'} stops getting messages from{' '}
-        <Subject>{partition ?? queue}</Subject>. Pushes go on, and workers finish what they hold.
-      </p>
+    <Confirm title={`Pause ${props.scope}`} verb="Pause" run={run}>
+      <p>{props.children} Pushes go on, and workers finish what they hold.</p>
       <Choices
         label="End of the pause"
         value={end}
