@@ -4,10 +4,10 @@ import { PauseKeyError } from '@queen-ts/client';
 import type { Queen } from '@queen-ts/client';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
-import { useSdk } from './fixture.ts';
+import { numbered, useSdk } from './fixture.ts';
 import { intercepted, scene } from './on-test-broker.ts';
 
-const { connect, queueName } = useSdk();
+const { connect, tapped, queueName } = useSdk();
 
 const POOL = { key: '{key}/*', groups: [{ queue: 'q', group: 'g' }] };
 
@@ -113,6 +113,28 @@ describe('a priority', () => {
     expect([await queue().pop(), errors]).toMatchObject([[{ data: { priority: 'high' } }], []]);
   });
 });
+
+test.each([false, true])(
+  'a worker does not prefetch slots of a pool (frames: %s)',
+  async (framedPop) => {
+    const name = queueName();
+    const { queen, sent } = tapped(undefined, { framedPop });
+    const perKey = { concurrency: 1000 };
+    await queen.admin.setPool(name, { key: '{key}/*', groups: [{ queue: name }], perKey });
+    const queue = queen.queue(name);
+    await queue.push(numbered(200, (n) => `a/${n}`));
+    let count = 0;
+    const worker = queue
+      .concurrency(4)
+      .each()
+      .consume(() => void (count += 1));
+    await eventually('every message', () => count === 200);
+    await worker.close();
+    expect(
+      Math.max(...sent('/').map(({ url }) => Number(url.searchParams.get('partitions')))),
+    ).toBe(4);
+  },
+);
 
 describe.each(['ordered', 'pop'] as const)('PauseKeyError in %s mode', (mode) => {
   /** A worker that throws for the first two deliveries of `a/1`, and the seconds at which each partition succeeds. */

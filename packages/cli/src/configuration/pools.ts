@@ -97,7 +97,16 @@ export async function fetchOverrides(queen: Queen, pool: string): Promise<Overri
 /** Compares a pool with the file. It updates `pools`, so that a later pool may take a group that this one gives up. */
 export async function planPool(
   queen: Queen,
-  { name, key, groups, perKey, total, overrides, source, line }: PoolManifest & { readonly source: Source; readonly line: number },
+  {
+    name,
+    key,
+    groups,
+    perKey,
+    total,
+    overrides,
+    source,
+    line,
+  }: PoolManifest & { readonly source: Source; readonly line: number },
   pools: Pools,
 ): Promise<Plan> {
   const [before, wanted] = [pools.get(name), { key, groups, perKey, total }];

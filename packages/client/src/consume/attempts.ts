@@ -14,6 +14,8 @@ interface Run {
 
 /** A pop's response. Its runs are in the order of its messages. */
 export interface Delivery {
+  /** Its leases take slots that a pool limits. */
+  readonly holdsSlots?: boolean;
   readonly messages?: Message[];
   readonly attempts?: readonly Run[];
 }

@@ -109,8 +109,8 @@ export class LeaseAcks {
   }
 
   /** Sends what is due with a pop that does not wait. Never rejects: a pop that fails brings no messages. */
-  sendWithPop(pop: PopSettings): Promise<Message[]> {
-    return this.#send(pop);
+  sendWithPop(pop: PopSettings, onDelivery: (delivery: Delivery) => void): Promise<Message[]> {
+    return this.#send(pop, onDelivery);
   }
 
   #add(claim: Claim): void {
@@ -136,7 +136,10 @@ export class LeaseAcks {
     return parts;
   }
 
-  async #send(pop: PopSettings | undefined): Promise<Message[]> {
+  async #send(
+    pop: PopSettings | undefined,
+    onDelivery?: (delivery: Delivery) => void,
+  ): Promise<Message[]> {
     const parts = this.#take();
     if (parts.length === 0) return [];
     const form = this.#host.connection.forms.leaseAcks;
@@ -151,6 +154,7 @@ export class LeaseAcks {
     this.#requestCount -= 1;
     for (const [i, part] of parts.entries()) this.#confirm(part, body.leases?.[i]);
     if (this.#due.size > 0) this.#host.onAcksDue();
+    onDelivery?.(body.pop ?? body);
     return deliveredMessages(body.pop ?? body);
   }
 

@@ -8,6 +8,7 @@ import { api, queryString } from '../http/paths.ts';
 import type { Query } from '../http/paths.ts';
 import { mintId } from '../platform/ids.ts';
 import { deliveredMessages } from './attempts.ts';
+import type { Delivery } from './attempts.ts';
 import type { Message } from './message.ts';
 import { whereParameter } from '../queue/where.ts';
 import type { Where } from '../queue/where.ts';
@@ -72,7 +73,12 @@ export async function pop(
   {
     isBusy = false,
     lostId,
-  }: { readonly isBusy?: boolean; readonly lostId?: string | undefined } = {},
+    onDelivery,
+  }: {
+    readonly isBusy?: boolean;
+    readonly lostId?: string | undefined;
+    readonly onDelivery?: (delivery: Delivery) => void;
+  } = {},
 ): Promise<PopResult> {
   const { http } = connection;
   const { wait = POP_DEFAULTS.wait, timeoutMillis = POP_DEFAULTS.timeoutMillis } = settings;
@@ -96,6 +102,7 @@ export async function pop(
   const body = decodeBody(connection, sent) as PopBody;
   if (body === undefined) return { messages: [], autopilot: null };
   if (!Array.isArray(body?.messages)) throw unexpectedResponse('that of a pop', body);
+  onDelivery?.(body);
   return { messages: deliveredMessages(body), autopilot: body.autopilot ?? null };
 }
 

@@ -4,6 +4,7 @@
 import { invalidArgument, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { sleep } from '../platform/time.ts';
+import type { Delivery } from './attempts.ts';
 import type { Handler, WorkerSettings } from './handler.ts';
 import { EMPTY_PAUSE_MS, JobOwner, newWorkerId } from './job-owner.ts';
 import type { WorkerServices } from './job-owner.ts';
@@ -39,6 +40,8 @@ export class Worker extends JobOwner implements SlotsHost {
   #confirmation: AbortController | undefined;
   readonly #slots: Slots;
   readonly #prefetch = new Prefetch();
+  readonly #onDelivery = (delivery: Delivery): void =>
+    this.#prefetch.noteDelivery(delivery, this.connection.settings.timers.now());
   readonly #pace = new Pace();
   readonly #suspects = new Suspects(this.connection, {
     isIdle: () => !this.isWorking,
@@ -207,8 +210,14 @@ export class Worker extends JobOwner implements SlotsHost {
       const lostId = this.leaseAcks.lostPopIds.pop();
       const hasAcks = lostId === undefined && this.leaseAcks.canCarryPop;
       const messages = hasAcks
-        ? await this.leaseAcks.sendWithPop(settings)
-        : (await pop(this.connection, settings, signal, { isBusy: this.isBusy, lostId })).messages;
+        ? await this.leaseAcks.sendWithPop(settings, this.#onDelivery)
+        : (
+            await pop(this.connection, settings, signal, {
+              isBusy: this.isBusy,
+              lostId,
+              onDelivery: this.#onDelivery,
+            })
+          ).messages;
       if (!hasAcks || messages.length > 0) this.persistence.succeeded();
       this.#wasFull = messages.length >= slots;
       const jobs = this.#suspects.admit(messages, settings, changes !== undefined, () =>
