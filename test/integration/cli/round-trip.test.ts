@@ -56,6 +56,7 @@ const QUEUE = {
   pauseOnFailure: FLAGS,
   maxExpiries: COUNTS,
   idRetentionSeconds: COUNTS,
+  keepFinishedJobs: COUNTS,
   namespace: TEXTS,
   task: TEXTS,
 };
