@@ -57,6 +57,13 @@ test('why names the key, its limit and the holders of its slots', async () => {
   );
 });
 
+test('doctor reports partitions that do not match the pattern', async () => {
+  const { run, queen } = await start();
+  expect((await run('doctor')).out).toMatch(/\npools +ok/);
+  await queen.queue('q').send(1, { partition: 'no-slash' });
+  expect((await run('doctor')).out).toMatch(/\npools +warn +pool llm has partitions/);
+});
+
 test('export and apply carry pools with their overrides', async () => {
   const [from, to] = [await start(), await startCli()];
   await from.run('pool key llm 007 --concurrency 50 --rate 9/s,burst=2');

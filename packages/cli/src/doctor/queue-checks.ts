@@ -12,6 +12,7 @@ import { checkStateBudget } from './budget-check.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkIds } from './id-check.ts';
+import { checkPools } from './pool-check.ts';
 
 const PAGE_SIZE = 1000;
 
@@ -38,6 +39,7 @@ export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Fin
   pauses: checkPauses,
   routes: checkRoutes,
   schedules: checkSchedules,
+  pools: checkPools,
 };
 
 async function checkRoutes(queen: Queen): Promise<Finding> {
