@@ -31,6 +31,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   partitions: () => import('./benchmarks/partitions.ts'),
   'peer-calls': () => import('./benchmarks/peer-calls.ts'),
   peers: () => import('./benchmarks/peers.ts'),
+  pools: () => import('./benchmarks/pools.ts'),
   profile: () => import('./benchmarks/profile.ts'),
   push: () => import('./benchmarks/push.ts'),
   queues: () => import('./benchmarks/queues.ts'),

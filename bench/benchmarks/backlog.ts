@@ -16,7 +16,7 @@ import { copyBacklog } from '../store/fill.ts';
 import type { Backlog, Filling } from '../store/fill.ts';
 import { hasContainers, startNodes } from '../store/nodes.ts';
 import type { StoreNode } from '../store/nodes.ts';
-import { byName, kafkaConsumers, LANES, workers } from '../store/readers.ts';
+import { byName, kafkaConsumers, LANES, pooledWorkers, workers } from '../store/readers.ts';
 import type { Reader } from '../store/readers.ts';
 
 const RATE = 'drained (msg/s)';
@@ -32,6 +32,8 @@ const DRAINS: Record<string, readonly [Reader, Partial<Backlog>, boolean]> = {
   million: [workers(), { partitions: 1_000_000 }, true],
   kafka: [kafkaConsumers, { queueOptions: { kafkaPartitions: LANES } }, true],
   cluster: [workers(), { nodes: 3 }, true],
+  keyed: [workers(), { keys: 100 }, false],
+  pooled: [pooledWorkers, { keys: 100 }, false],
   single: [workers('--pop-batch=1 --pop-partitions=1'), {}, false],
   partition: [byName, {}, false],
 };
@@ -66,6 +68,7 @@ export const benchmark = defineBenchmark({
       if (name === 'start') await compareStarts(run, backlog, filling);
       else await compareDrains(run, name, backlog, { ...filling, ...lengths });
     }
+    run.ratio(RATE, ['pooled, cold', 'keyed, cold'], atLeast(0.5));
     temporary.remove();
   },
 });

@@ -5,7 +5,7 @@ import { ByteReader, ByteWriter, UuidMinter, writeIdBytes } from '@queen-ts/base
 import { randomInt } from 'node:crypto';
 import { constants, zstdCompressSync } from 'node:zlib';
 import { DURABLE } from './durable-wire.ts';
-import { nowUs } from './message.ts';
+import { nowUs, partitionName } from './message.ts';
 import type { PushedMessage } from './message.ts';
 import type { LoadOptions } from './options.ts';
 import { queueOf } from './queues.ts';
@@ -79,7 +79,7 @@ function writeGroups(
   const groups = Map.groupBy(messages, ({ position }) => position);
   writer.u32(groups.size);
   for (const [position, group] of groups) {
-    for (const name of [queueOf(load, queue, position), `p${position}`]) {
+    for (const name of [queueOf(load, queue, position), partitionName(load, position)]) {
       const bytes = Buffer.from(name);
       writer.u16(bytes.length);
       writer.raw(bytes);

@@ -1,5 +1,6 @@
 // Requests to ephemeral queues. A push goes to one partition, and a pop takes from any.
 
+import { partitionName } from './message.ts';
 import type { ReceivedMessage } from './message.ts';
 import { settlementBodies } from './settlement.ts';
 import type { Wire } from './wire.ts';
@@ -10,8 +11,8 @@ const EMPTY_END = Buffer.from('"messages":[]}');
 /** Builds the requests for ephemeral queues. */
 export const EPHEMERAL: Wire = {
   pushPath: '/api/v1/ephemeral/push',
-  pushBody: (_load, queue, messages) => {
-    const partition = `p${messages[0]!.position}`;
+  pushBody: (load, queue, messages) => {
+    const partition = partitionName(load, messages[0]!.position);
     const texts = messages.map(({ payload }) => `{"payload":${payload}}`);
     return `{"queue":"${queue}","partition":"${partition}","messages":[${texts.join(',')}]}`;
   },

@@ -68,9 +68,14 @@ export function randomBelow(bound: number): number {
   return Math.floor(Math.random() * bound);
 }
 
-/** Returns the position of a partition, whose name is `p` and that number. */
+/** Returns the name of a partition: `p`, its position, and with keys `/` and its key. */
+export function partitionName({ keys = 0 }: { readonly keys?: number }, position: number): string {
+  return keys === 0 ? `p${position}` : `p${position}/${position % keys}`;
+}
+
+/** Returns the position in such a name. */
 export function partitionPosition(name: string): number {
-  return Number(name.slice(1));
+  return Number.parseInt(name.slice(1), 10);
 }
 
 function monotonicUs(): number {

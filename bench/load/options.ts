@@ -32,6 +32,7 @@ export const LOAD_OPTIONS = {
   consumers: whole(4, 'connections that pop and ack, for each group', 0),
   groups: whole(1, 'consumer groups; each receives every message'),
   partitions: whole(1000, 'partitions in all'),
+  keys: whole(0, 'ends the names of partitions with / and one of so many keys, for a pool', 0),
   pick: oneOf(['turn', 'random'], 'how partitions are chosen: turn or random'),
   queues: whole(1, 'queues that the partitions are spread over'),
   batch: whole(100, 'messages per push'),

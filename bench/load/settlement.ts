@@ -21,7 +21,7 @@ export interface DurableMessage extends ReceivedMessage {
 
 /** What a consumer of a load works on. */
 interface Place {
-  readonly load: Pick<LoadOptions, 'ack' | 'queues'> & Partial<Pick<LoadOptions, 'wire'>>;
+  readonly load: Pick<LoadOptions, 'ack' | 'queues'> & Partial<Pick<LoadOptions, 'keys' | 'wire'>>;
   readonly queue: string;
   readonly group: number;
 }

@@ -1,11 +1,13 @@
 // Runs the load tool's clients in this thread, for benchmarks that decide when a load ends.
 
+import { HttpConnection } from '../http/connection.ts';
 import type { LoadOptions } from '../load/options.ts';
 import type { PushedPartition } from '../load/producer.ts';
 import { prepareQueue } from '../load/queue-setup.ts';
 import { Traffic } from '../load/traffic.ts';
 import { verify } from '../load/verify.ts';
 import { requireVerified } from './loads.ts';
+import type { Server } from './stage.ts';
 import { hasSettled, until } from './timing.ts';
 
 /** Tells from the number of stored messages whether the producers should stop. */
@@ -14,6 +16,13 @@ type IsDone = (messages: number) => boolean;
 /** Returns the clients of a load on a new queue. */
 export async function openTraffic(load: LoadOptions): Promise<Traffic> {
   return new Traffic(load, await prepareQueue(load));
+}
+
+/** Puts the group of a load with `--keys` into a pool without limits. */
+export async function poolLoad({ url }: Server, queue: string): Promise<void> {
+  const connection = new HttpConnection([url]);
+  const pool = { key: '*/{key}', groups: [{ queue, group: 'g0' }] };
+  await connection.request('PUT', `/api/v1/pools/${queue}`, pool).finally(() => connection.close());
 }
 
 /** Pushes until `isDone`, or until the producers give up. */

@@ -18,6 +18,7 @@ export const QUEUE = 'backlog';
 export interface Backlog {
   readonly messages: number;
   readonly partitions: number;
+  readonly keys?: number;
   readonly nodes: number;
   readonly queueOptions: Readonly<Record<string, number | boolean>>;
 }
@@ -61,10 +62,13 @@ async function fill(
   backlog: Backlog,
   filling: Filling,
 ): Promise<void> {
-  const { messages, partitions, queueOptions: options } = backlog;
+  const { messages, partitions, keys = 0, queueOptions: options } = backlog;
   const nodes = await startNodes(stage, directories, false);
   await stage.connect(nodes[0]!).request('POST', '/api/v1/configure', { queue: QUEUE, options });
-  const traffic = new Traffic(loadOn(nodes, `--shape=entity --partitions=${partitions}`), QUEUE);
+  const traffic = new Traffic(
+    loadOn(nodes, `--shape=entity --partitions=${partitions} --keys=${keys}`),
+    QUEUE,
+  );
   await pushUntil(traffic, (stored) => stored >= messages);
   const { errors, messages: counts } = traffic.recorder;
   if (counts.pushed < messages)

@@ -7,6 +7,7 @@ import { RunningCheck } from '../load/running-check.ts';
 import { Traffic } from '../load/traffic.ts';
 import { loadOn, requireVerified } from '../runner/loads.ts';
 import { inParallel } from '../runner/timing.ts';
+import { poolLoad } from '../runner/traffic.ts';
 import { QUEUE } from './fill.ts';
 import type { Backlog } from './fill.ts';
 import type { StoreNode } from './nodes.ts';
@@ -46,6 +47,15 @@ export function workers(flags = ''): Reader {
     return { count: () => traffic.recorder.messages.acked, done };
   };
 }
+
+/** The same consumers, in a pool. */
+export const pooledWorkers: Reader = (nodes, backlog, stop) => {
+  let reading: Reading | undefined;
+  const done = poolLoad(nodes[0]!, QUEUE).then(
+    () => (reading = workers()(nodes, backlog, stop)).done,
+  );
+  return { count: () => reading?.count() ?? 0, done };
+};
 
 /** One consumer that names a partition, reads all of it, and goes on to a distant one. */
 export const byName: Reader = ([node], { partitions }, stop) => {

@@ -9,6 +9,7 @@ import { jobRecords, jobResults } from './job-records.ts';
 import { kvRows } from './kv-rows.ts';
 import { dedupMemory, partitionMemory, queueMemory, retainedMemory } from './memory.ts';
 import { partitionCreation } from './partition-creation.ts';
+import { poolMemory } from './pool-memory.ts';
 import { pushThroughput } from './push-throughput.ts';
 import { reads } from './reads.ts';
 import { wildcardClaim } from './wildcard-claim.ts';
@@ -38,5 +39,6 @@ export const SCENARIOS: Record<string, Scenario> = {
   'kv-rows': { run: kvRows, semiSpaceMib: 8 },
   'job-records': { run: jobRecords, semiSpaceMib: 8 },
   'job-results': { run: jobResults, semiSpaceMib: 8 },
+  'pool-memory': { run: poolMemory, semiSpaceMib: 8 },
   reads: { run: reads },
 };
