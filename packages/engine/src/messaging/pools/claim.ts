@@ -193,17 +193,21 @@ class PoolPop {
     const { reason, count } = claimAtMost(claiming, room, () => this.#claimRow(this.#firsts, row));
     if (reason !== undefined && reason !== 'empty') this.#reason = reason;
     if (count > 0) {
-      if (this.#firsts.pendingLeases > leasesBefore) pool.addSlots(key, 1);
-      for (const it of [key, TOTAL]) {
-        const effect = pool.keys.takeTokens(it, count);
-        if (effect !== undefined) context.emit(effect);
-      }
-      claiming.holdsSlots ||=
-        this.#slotsPerMessage !== 0 &&
-        [key, TOTAL].some((it) => pool.keys.freeSlots(it) < Infinity);
+      if (this.#firsts.pendingLeases > leasesBefore) pool.addSlots(key, 1, true);
+      this.#takeFrom(key, count);
+      this.#takeFrom(TOTAL, count);
       pool.claimed(member, flow, count, this.#slotsPerMessage !== 0);
     }
     member.claimingFrom = 0;
+  }
+
+  /** Takes the tokens of a key or of the total, and notes whether that limits slots. */
+  #takeFrom(key: number, count: number): void {
+    const { keys } = this.#member.pool;
+    const effect = keys.takeTokens(key, count);
+    if (effect !== undefined) this.#context.emit(effect);
+    if (this.#slotsPerMessage !== 0 && keys.concurrencyOf(key) !== undefined)
+      this.#claiming.holdsSlots = true;
   }
 
   #release(flow: number, key: number): void {

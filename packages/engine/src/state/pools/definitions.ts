@@ -51,6 +51,11 @@ export class PoolDefinitions {
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
+  /** Whether any key has an override or a pause. */
+  get hasSettings(): boolean {
+    return this.table.count > this.count;
+  }
+
   get(pool: PoolName): PoolDefinition | undefined {
     return parseRow(this.table.get(poolRowKey(pool, POOL_ROW.DEFINITION))?.value);
   }
@@ -64,7 +69,7 @@ export class PoolDefinitions {
 
   /** Undefined if nothing is set on the key. */
   settingsOf(pool: PoolName, key: string | Uint8Array): KeySettings | undefined {
-    if (this.table.count === this.count) return undefined;
+    if (!this.hasSettings) return undefined;
     const override = parseRow<KeyOverride>(
       this.table.get(poolRowKey(pool, POOL_ROW.OVERRIDE, key))?.value,
     );

@@ -2,7 +2,7 @@
 
 import { encodeUtf8, hash128 } from '@queen-ts/base';
 import type { PoolDefinition, Rate } from '@queen-ts/protocol/internal';
-import { SortedRows } from '../../tables/sorted-rows.ts';
+import { homeOf, RowTable } from '../../tables/row-table.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import type { Bucket } from '../rate-buckets.ts';
 import type { State } from '../state.ts';
@@ -24,17 +24,19 @@ export class PoolKeys {
   /** The highest pass at which a claim has begun. No key claims from a lower one, so an idle key saves no turns. */
   pass = 0;
   limits: Pick<PoolDefinition, 'perKey' | 'total'>;
-  /** (hash of the name, row). */
-  readonly #byHash = new SortedRows(2);
+  /** By the low 32 bits of `KEY.HASH`. */
+  readonly #byHash = new RowTable();
   /** By row, only for the keys that have some. */
   readonly #settings = new Map<number, KeySettings>();
   readonly #hashKey = new Uint32Array(4);
   readonly #state: State;
+  readonly #definitions: PoolDefinitions;
   readonly #pool: PoolName | undefined;
 
   /** @param pool undefined for a group that has priorities, but is in no pool. */
   constructor(state: State, pool: PoolName | undefined, limits: PoolKeys['limits']) {
     this.#state = state;
+    this.#definitions = state.feature(PoolDefinitions);
     this.#pool = pool;
     this.limits = limits;
     const name = tableKey(pool?.tenant ?? '', pool?.name ?? '');
@@ -46,15 +48,24 @@ export class PoolKeys {
     const { words, nowUs } = this.#state;
     hash128(this.#hashKey, name, from, toExclusive, words, 0);
     const hash = (words[0]! >>> 12) * 2 ** 32 + words[1]!;
-    const known = this.#byHash.first([hash])?.[1];
-    if (known !== undefined || !creates) return known ?? 0;
+    const known = this.#keyOfHash(hash, words[1]!);
+    if (known !== 0 || !creates) return known;
     const key = this.rows.add();
-    this.#byHash.add([hash, key]);
+    this.#byHash.insert(words[1]!, key);
     this.rows.set(key, KEY.HASH, hash);
     this.rows.set(key, KEY.PASS, this.pass);
     this.rows.set(key, KEY.SERVED_US, nowUs);
-    this.readSettings(key, name.subarray(from, toExclusive));
+    if (this.#definitions.hasSettings) this.readSettings(key, name.subarray(from, toExclusive));
     return key;
+  }
+
+  #keyOfHash(hash: number, low: number): number {
+    const { slots, slotCount } = this.#byHash.segmentOf(low);
+    for (let slot = homeOf(low, slotCount); ; slot = slot + 1 === slotCount ? 0 : slot + 1) {
+      const key = slots[slot * 2 + 1]!;
+      if (key === 0 || (slots[slot * 2] === low && this.rows.get(key, KEY.HASH) === hash))
+        return key;
+    }
   }
 
   findNamed(name: string, creates: boolean): number {
@@ -63,8 +74,7 @@ export class PoolKeys {
   }
 
   readSettings(key: number, name: string | Uint8Array): void {
-    const settings =
-      this.#pool && this.#state.feature(PoolDefinitions).settingsOf(this.#pool, name);
+    const settings = this.#pool && this.#definitions.settingsOf(this.#pool, name);
     if (settings === undefined) this.#settings.delete(key);
     else this.#settings.set(key, settings);
   }
@@ -74,8 +84,8 @@ export class PoolKeys {
     const { rows } = this;
     if (rows.get(key, KEY.SLOTS) + rows.get(key, KEY.FIRST_FLOW) + rows.get(key, KEY.DUE_US) > 0)
       return;
-    this.#byHash.delete([rows.get(key, KEY.HASH), key]);
-    this.#settings.delete(key);
+    this.#byHash.remove(rows.get(key, KEY.HASH) >>> 0, key);
+    if (this.#settings.size > 0) this.#settings.delete(key);
     rows.allocator.free(key);
   }
 

@@ -17,6 +17,8 @@ const ORDINALS = 2 ** 27;
 /** What a member needs of its pool. */
 export interface MemberHost {
   readonly keys: PoolKeys;
+  /** The sum over its members. */
+  waitingFlows: number;
   countSlots(member: PoolMember, row: number, change: number): void;
   dissolve(): void;
 }
@@ -176,12 +178,12 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   wait(flow: number): void {
     if (this.pool.keys.flows.get(flow, FLOW.PLACE) < 0) return;
     this.order.remove(flow, OUTSIDE.WAITING);
-    this.waitingFlows += 1;
+    this.#countWaiting(1);
   }
 
   /** Puts a flow back into the order. */
   resume(flow: number): void {
-    if (this.pool.keys.flows.get(flow, FLOW.PLACE) === OUTSIDE.WAITING) this.waitingFlows -= 1;
+    if (this.pool.keys.flows.get(flow, FLOW.PLACE) === OUTSIDE.WAITING) this.#countWaiting(-1);
     this.#rank(flow);
     this.order.add(flow);
     this.removeIfEmpty(flow);
@@ -229,6 +231,11 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
         this.take(flow, ordinal)
       )
         return this.removeIfEmpty(flow);
+  }
+
+  #countWaiting(change: number): void {
+    this.waitingFlows += change;
+    this.pool.waitingFlows += change;
   }
 
   #rank(flow: number): void {

@@ -14,7 +14,7 @@ import { compareFlows } from './flow-order.ts';
 import { TOTAL } from './keys.ts';
 import type { PoolKeys } from './keys.ts';
 import type { MemberHost, PoolMember } from './member.ts';
-import { FLOW, KEY, OUTSIDE, PASS } from './rows.ts';
+import { FLOW, KEY, OUTSIDE } from './rows.ts';
 
 /** How long room is kept for a group whose workers may have left. */
 const RESERVED_US = 100_000;
@@ -32,6 +32,7 @@ export class Pool implements MemberHost, PoolTimers {
   /** By position in the definition. A group that does not exist has no member. */
   readonly members: (Member | undefined)[] = [];
   isDissolved = false;
+  waitingFlows = 0;
   /** (time, key), with {@link TOTAL} for the pool's own. */
   readonly #timers = new SortedRows(2);
   readonly #state: State;
@@ -70,11 +71,12 @@ export class Pool implements MemberHost, PoolTimers {
     this.keys.removeIfIdle(key);
   }
 
-  addSlots(key: number, change: number): void {
+  /** @param isClaiming whether {@link claimed} follows, which puts the key's flows in order. */
+  addSlots(key: number, change: number, isClaiming = false): void {
     const { keys } = this;
     keys.slots += change;
     keys.rows.set(key, KEY.SLOTS, keys.rows.get(key, KEY.SLOTS) + change);
-    this.#reorder(key);
+    if (!isClaiming) this.#reorder(key);
   }
 
   /**
@@ -115,8 +117,7 @@ export class Pool implements MemberHost, PoolTimers {
     const { nowUs } = this.#state;
     const key = keys.flows.get(flow, FLOW.KEY);
     keys.pass = Math.max(keys.pass, keys.rows.get(key, KEY.PASS));
-    const advance = Math.round((messages * PASS.PER_MESSAGE) / keys.weightOf(key));
-    keys.rows.set(key, KEY.PASS, keys.pass + advance);
+    keys.rows.set(key, KEY.PASS, keys.pass + messages / keys.weightOf(key));
     keys.rows.set(key, KEY.SERVED_US, nowUs);
     keys.rows.set(key, KEY.IS_OPEN, 0);
     this.#isTotalOpen = false;
@@ -275,7 +276,7 @@ export class Pool implements MemberHost, PoolTimers {
   /** Gives the room of a key to the group of its best waiting flow: the highest priority, then the longest wait. */
   #offerKey(key: number, nowUs: number): void {
     const { rows, flows } = this.keys;
-    if (rows.get(key, KEY.RESERVED_FOR) !== 0) return;
+    if (this.waitingFlows === 0 || rows.get(key, KEY.RESERVED_FOR) !== 0) return;
     const waiting = this.#waitingFlows(key);
     if (waiting.length === 0 || !this.#hasRoom(key, nowUs)) return;
     if (rows.get(key, KEY.IS_OPEN) === 1) return this.#resume(waiting);
@@ -358,7 +359,8 @@ export class Pool implements MemberHost, PoolTimers {
   }
 
   #reorder(key: number): void {
-    for (const flow of this.keys.flowsOf(key))
-      this.members[this.keys.flows.get(flow, FLOW.MEMBER)]!.reorder(flow);
+    const { rows, flows } = this.keys;
+    for (let it = rows.get(key, KEY.FIRST_FLOW); it !== 0; it = flows.get(it, FLOW.NEXT_OF_KEY))
+      this.members[flows.get(it, FLOW.MEMBER)]!.reorder(it);
   }
 }

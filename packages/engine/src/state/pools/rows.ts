@@ -1,10 +1,6 @@
 // The rows of a pool's keys and flows. A pool may have as many keys as partitions, so neither is an object.
 
-import { F64Column } from '../../tables/chunked-columns.ts';
 import { RowAllocator } from '../../tables/row-allocator.ts';
-
-/** Passes are whole numbers: one message at the weight 1 counts this much. A pool is built anew before they overflow. */
-export const PASS = { PER_MESSAGE: 2 ** 16, MAX: 2 ** 52 } as const;
 
 /** A key exists while it has a slot, a flow or a timer. */
 export const KEY = {
@@ -52,29 +48,41 @@ export const OUTSIDE = {
   LOADING: -2,
 } as const;
 
-/** Rows of numbers. Row 0 stands for none. */
+const CHUNK_SHIFT = 10;
+const CHUNK_MASK = 2 ** CHUNK_SHIFT - 1;
+
+/** Rows of any numbers, unlike a column's. Row 0 stands for none. */
 export class Rows {
   readonly allocator = new RowAllocator();
-  readonly #numbers = new F64Column();
+  /** The first chunk starts small, because most pools are. */
+  readonly #chunks: Float64Array[];
   readonly #width: number;
 
   constructor(width: number) {
     this.#width = width;
+    this.#chunks = [new Float64Array(4 * width)];
   }
 
   /** A row of zeros. */
   add(): number {
     const row = this.allocator.allocate();
-    this.#numbers.ensure((row + 1) * this.#width);
-    for (let field = 0; field < this.#width; field += 1) this.set(row, field, 0);
+    const [chunks, width] = [this.#chunks, this.#width];
+    const start = (row & CHUNK_MASK) * width;
+    let chunk = (chunks[row >>> CHUNK_SHIFT] ??= new Float64Array(width << CHUNK_SHIFT));
+    if (start === chunk.length) {
+      chunk = new Float64Array(2 * start);
+      chunk.set(chunks[0]!);
+      chunks[0] = chunk;
+    }
+    for (let at = start; at < start + width; at += 1) chunk[at] = 0;
     return row;
   }
 
   get(row: number, field: number): number {
-    return this.#numbers.get(row * this.#width + field);
+    return this.#chunks[row >>> CHUNK_SHIFT]![(row & CHUNK_MASK) * this.#width + field]!;
   }
 
   set(row: number, field: number, value: number): void {
-    this.#numbers.set(row * this.#width + field, value);
+    this.#chunks[row >>> CHUNK_SHIFT]![(row & CHUNK_MASK) * this.#width + field] = value;
   }
 }

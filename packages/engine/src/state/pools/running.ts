@@ -12,7 +12,6 @@ import { PoolKeys } from './keys.ts';
 import { PoolMember } from './member.ts';
 import { Pool } from './pool.ts';
 import type { Member } from './pool.ts';
-import { PASS } from './rows.ts';
 import { eachSlotHolder } from './slots.ts';
 
 const NO_LIMITS = { perKey: {}, total: {} };
@@ -61,7 +60,6 @@ export class RunningPools {
   /** A group's member of its pool. If the group is in none and its queue has priorities, it gets a pool of its own. */
   memberOf(group: GroupState): Member | undefined {
     const seat = group.seat as Member | undefined;
-    if (seat !== undefined && seat.pool.keys.pass > PASS.MAX) seat.dissolve();
     if (seat?.pool instanceof NamedPool && this.#isCurrent(seat.pool)) return seat;
     const { tenant, base, priorityCount } = group.queue;
     const name = this.#definitions.poolOf(tenant, base.name, group.name);
