@@ -185,7 +185,7 @@ class PoolPop {
 
   /** Takes all that the claim needs, or nothing. */
   #claim(flow: number, row: number, room: number): void {
-    const [context, claiming, member] = [this.#context, this.#claiming, this.#member];
+    const [claiming, member] = [this.#claiming, this.#member];
     const { pool } = member;
     const key = pool.keys.flows.get(flow, FLOW.KEY);
     const leasesBefore = this.#firsts.pendingLeases;
