@@ -115,6 +115,7 @@ class PoolPop {
     const { state, letters } = this.#context;
     const [claiming, member] = [this.#claiming, this.#member];
     const { pool, order, group } = member;
+    const claimsBefore = claiming.claims.length;
     while (
       mayClaimMore(claiming) &&
       (order.size > 0 || group.walkFrom < group.queue.partitions.end)
@@ -123,6 +124,8 @@ class PoolPop {
       if (isSpent || this.#loading.length === LOADING_MAX)
         return void cutPop(state, claiming, group);
       if (order.size === 0) {
+        // The cursors of first deliveries move only at the end, so the walk would offer their partitions again.
+        if (claiming.claims.length > claimsBefore) return void cutPop(state, claiming, group);
         claiming.scansLeft -= walk(state, group, WALKED_PER_POP);
         continue;
       }

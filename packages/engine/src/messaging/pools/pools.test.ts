@@ -385,3 +385,17 @@ test('a group of another pool is refused, and the old pool stays', () => {
   });
   expect(dump(driver.engine)).toEqual(before);
 });
+
+test.each([false, true])(
+  'a pop takes a partition once although the walk has yet to reach it, autoAck %s',
+  (autoAck) => {
+    const driver = new EngineDriver();
+    driver.checksRows = false;
+    setPool(driver);
+    pauseKey(driver, 'a', {});
+    take(driver);
+    fill(driver, 'q', 'a', 2100);
+    fill(driver, 'q', 'b', 1);
+    expect(take(driver, 'q', { autoAck, batch: 10, partitions: 0 }).map(keyOf)).toEqual(['b']);
+  },
+);
