@@ -399,3 +399,19 @@ test.each([false, true])(
     expect(take(driver, 'q', { autoAck, batch: 10, partitions: 0 }).map(keyOf)).toEqual(['b']);
   },
 );
+
+describe.each(['perKey', 'total'])('with a limit of slots in %s', (limit) => {
+  test('a late extension renews only the partitions for which a slot is free', () => {
+    const driver = new EngineDriver();
+    driver.configure('q', { leaseTime: 5 });
+    setPool(driver, { [limit]: { concurrency: 2 } });
+    for (const queue of ['q', 'r']) fill(driver, queue, 'a', 2);
+    const [{ lease: leaseId }] = takeAll(driver);
+    driver.wait(6);
+    expect(take(driver, 'r')).toHaveLength(1);
+    for (const seconds of [60, 70]) {
+      const extension = driver.plan({ kind: 'extend', leaseId, seconds, acceptsLate: true });
+      expect([extension.renewed, readKey(driver, 'a').slots]).toEqual([1, 2]);
+    }
+  });
+});

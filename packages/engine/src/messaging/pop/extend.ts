@@ -5,6 +5,7 @@ import type { ExtendCommand, ExtendOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { keepWorker } from '../delivery-notes/plan.ts';
 import { readCursor } from '../groups/cursor-row.ts';
+import { hasSlotToRenew } from '../pools/members.ts';
 import { liveLeases, renewableLeases } from './leases.ts';
 
 const US_PER_SECOND = 1_000_000;
@@ -20,10 +21,13 @@ export function planExtend(context: PlanContext, command: ExtendCommand): Extend
   const wantedUs = state.nowUs + seconds * US_PER_SECOND;
   let earliestUs = Infinity;
   const find = command.acceptsLate ? renewableLeases : liveLeases;
-  const rows = find(state, command.leaseId).filter(
+  const found = find(state, command.leaseId).filter(
     (row) => context.scope.queueOf(state.cursors.index.partitionOf(row)) !== undefined,
   );
-  for (const row of rows) {
+  const rows: number[] = [];
+  for (const row of found) {
+    if (!state.cursors.isLeased(row, state.nowUs) && !hasSlotToRenew(state, row)) continue;
+    rows.push(row);
     const expiresUs = Math.max(state.cursors.deliveries.leaseExpiresUs.get(row), wantedUs);
     if (expiresUs > state.cursors.deliveries.leaseExpiresUs.get(row)) {
       context.emit({ ...readCursor(state, row), leaseExpiresUs: expiresUs });
