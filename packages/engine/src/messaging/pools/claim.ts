@@ -73,6 +73,7 @@ class PoolPop {
     this.#claimRow = claimRow;
     this.#firsts = new FirstDeliveries(context, claiming, member.group);
     this.#slotsPerMessage = claiming.command.autoAck ? 0 : member.group.isPopMode ? 1 : undefined;
+    member.takesSlots = !claiming.command.autoAck;
   }
 
   /** A partition that must be delivered in a pop of its own goes first. */

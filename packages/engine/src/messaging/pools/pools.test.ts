@@ -414,4 +414,14 @@ describe.each(['perKey', 'total'])('with a limit of slots in %s', (limit) => {
       expect([extension.renewed, readKey(driver, 'a').slots]).toEqual([1, 2]);
     }
   });
+
+  test('a group that commits on delivery gets new tokens while another holds all slots', () => {
+    const driver = new EngineDriver();
+    setPool(driver, { [limit]: { concurrency: 1, rate: rate(1, 1000, 1) } });
+    for (const queue of ['q', 'r']) fill(driver, queue, 'a', 5);
+    expect(take(driver)).toHaveLength(1);
+    expect(take(driver, 'r', { autoAck: true })).toEqual([]);
+    expect(secondsUntilWoken(driver)).toBeCloseTo(1, 1);
+    expect(take(driver, 'r', { autoAck: true })).toHaveLength(1);
+  });
 });

@@ -38,6 +38,8 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   claimingFrom = 0;
   /** Whether a pop of one partition was refused since the group was woken last. */
   hasPinnedPop = false;
+  /** False if its latest pop committed on delivery, so that it waits only for tokens. */
+  takesSlots = true;
   /** Its turn among the members that wait for the pool's total, or 0 if it has claimed since it last waited. */
   turn = 0;
   isWaiting = false;

@@ -250,11 +250,15 @@ export class Pool implements MemberHost, PoolTimers {
     if (this.keys.rows.get(key, KEY.RESERVED_FOR) === member.position + 1) this.#schedule(key, 0);
   }
 
-  /** Whether a key or the total has room. If only time is missing, it sets the timer. */
-  #hasRoom(key: number, nowUs: number): boolean {
+  #hasSlotFor(key: number, member: Member): boolean {
+    return !member.takesSlots || this.keys.freeSlots(key) > 0;
+  }
+
+  /** Whether a key or the total has a token and no pause. If only time is missing, it sets the timer. */
+  #isReady(key: number, nowUs: number): boolean {
     const { keys } = this;
     const pauseEndUs = key === TOTAL ? 0 : keys.pauseEndUs(key);
-    if (pauseEndUs === Infinity || keys.freeSlots(key) <= 0) return false;
+    if (pauseEndUs === Infinity) return false;
     const readyUs = Math.max(pauseEndUs, keys.bucketOf(key, nowUs)?.readyUs ?? 0);
     this.#schedule(key, readyUs > nowUs ? readyUs : 0);
     if (readyUs <= nowUs) return true;
@@ -263,14 +267,24 @@ export class Pool implements MemberHost, PoolTimers {
     return false;
   }
 
+  /** These two leave out those that lack a slot. */
   #membersWaitingFor(key: number): Member[] {
-    if (key === TOTAL) return this.members.filter((it): it is Member => it?.isWaiting === true);
+    if (key === TOTAL)
+      return this.members.filter(
+        (it): it is Member => it?.isWaiting === true && this.#hasSlotFor(TOTAL, it),
+      );
     return this.#waitingFlows(key).map((it) => this.members[this.keys.flows.get(it, FLOW.MEMBER)]!);
   }
 
   #waitingFlows(key: number): number[] {
     const { keys } = this;
-    return keys.flowsOf(key).filter((it) => keys.flows.get(it, FLOW.PLACE) === OUTSIDE.WAITING);
+    return keys
+      .flowsOf(key)
+      .filter(
+        (it) =>
+          keys.flows.get(it, FLOW.PLACE) === OUTSIDE.WAITING &&
+          this.#hasSlotFor(key, this.members[keys.flows.get(it, FLOW.MEMBER)]!),
+      );
   }
 
   /** Gives the room of a key to the group of its best waiting flow: the highest priority, then the longest wait. */
@@ -278,7 +292,7 @@ export class Pool implements MemberHost, PoolTimers {
     const { rows, flows } = this.keys;
     if (this.waitingFlows === 0 || rows.get(key, KEY.RESERVED_FOR) !== 0) return;
     const waiting = this.#waitingFlows(key);
-    if (waiting.length === 0 || !this.#hasRoom(key, nowUs)) return;
+    if (waiting.length === 0 || !this.#isReady(key, nowUs)) return;
     if (rows.get(key, KEY.IS_OPEN) === 1) return this.#resume(waiting);
     const best = waiting.reduce((a, b) =>
       (flows.get(b, FLOW.PRIORITY) - flows.get(a, FLOW.PRIORITY) ||
@@ -303,13 +317,9 @@ export class Pool implements MemberHost, PoolTimers {
 
   /** Gives the room of the total to the waiting member whose next flow comes first. */
   #offerTotal(nowUs: number): void {
-    if (
-      this.#waitingMembers === 0 ||
-      this.#reservedFor !== undefined ||
-      !this.#hasRoom(TOTAL, nowUs)
-    )
-      return;
+    if (this.#waitingMembers === 0 || this.#reservedFor !== undefined) return;
     const waiting = this.#membersWaitingFor(TOTAL);
+    if (waiting.length === 0 || !this.#isReady(TOTAL, nowUs)) return;
     if (this.#isTotalOpen) {
       for (const member of waiting) this.#stopWaiting(member);
       for (const member of waiting) this.#wake(member);
