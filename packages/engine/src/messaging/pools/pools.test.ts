@@ -425,3 +425,19 @@ describe.each(['perKey', 'total'])('with a limit of slots in %s', (limit) => {
     expect(take(driver, 'r', { autoAck: true })).toHaveLength(1);
   });
 });
+
+test('a pop that waits for the total is woken although another pop of its group has claimed meanwhile', () => {
+  const driver = new EngineDriver();
+  setPool(driver, { total: { concurrency: 3 } });
+  for (const queue of QUEUES) fill(driver, queue, 'a', 5);
+  const held = take(driver, 's', { batch: 3, partitions: 0 });
+  expect([...take(driver, 'r'), ...take(driver, 'q')]).toEqual([]);
+  driver.signals();
+  complete(driver, held);
+  expect(take(driver, 'q')).toHaveLength(1);
+  for (let i = 0; i < 2; i += 1) {
+    driver.wait(0.2);
+    driver.engine.advanceTo(driver.nowUs);
+  }
+  expect(driver.signals().map(({ queue }) => queue)).toContain('q');
+});

@@ -124,6 +124,8 @@ export class Pool implements MemberHost, PoolTimers {
     this.#reorder(key);
     keys.flows.set(flow, FLOW.TURN, 0);
     member.turn = 0;
+    // Its parked pops must ask again, because only a refusal makes it wait for the total.
+    if (member.isWaiting) this.#wake(member);
     this.#stopWaiting(member);
     if (this.members.length === 1) return;
     // This group has workers, so it competes for the next room without being refused first.
