@@ -66,6 +66,17 @@ test('an earlier epoch commits for the partitions that its member has held since
   expect(accepted(3)).toEqual([]);
 });
 
+test('an earlier epoch does not commit for a partition that has moved while its member gives up more', () => {
+  const { group, a, b } = start();
+  settle(a, new Consumer(group, 'other', { names: ['u'] }));
+  b.beat();
+  a.beat();
+  for (const id of ['c', 'd']) new Consumer(group, id).beat();
+  a.hear();
+  expect([a.epoch, ...settle(b)]).toEqual([2, [expect.stringMatching(/t\/[23]/)]]);
+  expect([0, 1, 2, 3].filter((lane) => a.commit(1, 1, lane) === 'NONE')).toEqual([0, 1]);
+});
+
 test('a late copy of a heartbeat gives up nothing that its member has got since', () => {
   const { group, a, b } = start();
   settle(a, b);

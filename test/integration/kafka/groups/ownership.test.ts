@@ -1,6 +1,7 @@
 // Members of both protocols join, leave, crash, dawdle and lose responses, while topics change and the leader is
 // sometimes absent. Those of the consumer protocol also leave topics, and abandon connections whose requests arrive late
 // or never. No partition ever has two owners, no live member is dropped, and each partition gets an owner.
+// An earlier epoch never commits for a partition that another member has owned since.
 
 import { ByteWriter, randomBelow, SeededRng } from '@queen-ts/base';
 import { dump, EngineDriver } from '@queen-ts/engine/testing';
@@ -12,7 +13,7 @@ import { Consumer } from './consumer.ts';
 import { Coordinator } from './coordinator.ts';
 
 const LANES = ['t/0', 't/1', 't/2', 't/3', 't/4', 't/5', 't/6'];
-const SEEDS = 4;
+const SEEDS = 5;
 
 function bytesOf(type, value) {
   const writer = new ByteWriter();
@@ -116,6 +117,8 @@ function partitionsIn(assignment) {
 class Modern extends Consumer {
   taking = this.owned;
   isCalm = false;
+  /** For each epoch that it has left behind, the partitions that others have owned since then. */
+  lostSince = new Map<number, Set<string>>();
   /** For each abandoned connection, the requests that are still on their way. */
   late = [];
 
@@ -128,8 +131,10 @@ class Modern extends Consumer {
     if (isChanging) {
       this.fields.names = this.fields.names.includes('t') ? ['u'] : ['t', 'u'];
     }
+    const { epoch } = this;
     let error = this.hear(isChanging ? { ...this.fields, owned: this.owned } : {});
     if (error === 'COORDINATOR_LOAD_IN_PROGRESS') error = this.hear();
+    if (this.epoch !== epoch) this.lostSince.set(epoch, new Set());
     if (error === 'FENCED_MEMBER_EPOCH' && !this.fields.names.includes('t')) return this.reset();
     const passing =
       this.epoch === 0 ? ['COORDINATOR_LOAD_IN_PROGRESS', 'UNRELEASED_INSTANCE_ID'] : [];
@@ -137,6 +142,17 @@ class Modern extends Consumer {
     // It finishes with one assignment before it looks at the next.
     if (this.taking === this.owned) this.taking = this.told;
     if (below(3) > 0) this.owned = this.taking;
+  }
+
+  /** Commits with one of its last epochs, as a delayed request would. Returns whether that was accepted. */
+  commitLate(below) {
+    const [epoch, lost] = [...this.lostSince].at(-1 - below(4)) ?? [];
+    // A member that has dropped everything may get its last epoch again.
+    if (lost === undefined || this.epoch <= epoch) return false;
+    const lane = below(LANES.length);
+    const isAccepted = this.commit(1, epoch, lane) === 'NONE';
+    expect(isAccepted && lost.has(LANES[lane]), `${this.id} at ${epoch} for ${lane}`).toBe(false);
+    return isAccepted;
   }
 
   /** Like Java, it may leave and join again without waiting for a response. */
@@ -173,9 +189,17 @@ test.each(Array.from({ length: SEEDS }, (_, n) => n))('no partition has two owne
   group.topic('t', LANES.length);
   const clients = new Map();
   const owned = () => [...clients.values()].flatMap((it): string[] => it.partitions).sort();
+  // A commit extends its member's session, so only the last seed has any.
+  let lateCount = 0;
+  const commitLate = (client) => {
+    const others = [...clients.values()].flatMap((it) => (it === client ? [] : it.partitions));
+    for (const lost of client.lostSince.values()) for (const it of others) lost.add(it);
+    for (let i = 0; i < 4; i += 1) if (client.commitLate(below)) lateCount += 1;
+  };
   const round = () => {
     for (const client of clients.values()) {
       if (below(8) > 0) client.run(below);
+      if (n === SEEDS - 1 && client instanceof Modern) commitLate(client);
       expect(owned().filter((it, i, all) => it === all[i - 1])).toEqual([]);
     }
     group.skip(0.5);
@@ -217,5 +241,6 @@ test.each(Array.from({ length: SEEDS }, (_, n) => n))('no partition has two owne
     expect(group.describe()).toMatchObject({ type, state: 'Stable', memberCount: clients.size });
     expect(owned().filter((it) => it.startsWith('t'))).toEqual(LANES);
   }
+  expect(lateCount > 0).toBe(n === SEEDS - 1);
   expect(dump(driver.replica)).toEqual(dump(driver.engine));
 });

@@ -62,8 +62,10 @@ export function checkCommitClaim(
   const error = checkClaim(group, claim);
   if (error !== 'STALE_MEMBER_EPOCH') return error;
   const member = group.membersById.get(claim.memberId)!;
-  const { epoch, kept = [] } = group.ownership(member);
-  const held = new Set(kept.flatMap((it) => (it.epoch <= claim.generation ? it.partitions : [])));
+  const { epoch, assigned, revoking, kept = [] } = group.ownership(member);
+  const since = new Set(kept.flatMap((it) => (it.epoch <= claim.generation ? it.partitions : [])));
+  // A member that gives up partitions in several steps keeps its epoch, and that list, until the last one.
+  const held = new Set([...assigned, ...revoking].filter((it) => since.has(it)));
   const isHeld = (commit: KafkaPartition): boolean => {
     const queue = topicOf(group.context.scope, commit);
     return typeof queue === 'string' || held.has(partitionOf(queue, commit.lane));
