@@ -182,6 +182,18 @@ test("a long poll that a proxy's timeout ends is empty, and the next ones are sh
   expect(waits[1]).toBeLessThan(60_000);
 });
 
+test("a feed goes on after a proxy's timeout has ended its long poll", async () => {
+  let count = 0;
+  const page = { entries: [], next: 1, caughtUp: true, removedThrough: {} };
+  const url = await serve((_, response) => {
+    count += 1;
+    if (count === 2) setTimeout(() => response.writeHead(504).end('timeout'), 500);
+    else response.end(JSON.stringify(count === 1 ? page : { ...page, entries: [{ payload: 7 }] }));
+  });
+  const feed = connect({ url, retryAttempts: 1 }).feed()[Symbol.asyncIterator]();
+  expect(await feed.next()).toEqual({ done: false, value: { payload: 7 } });
+});
+
 test('ca may be an intermediate certificate, which does not trust its siblings @slow', async () => {
   const root = new TestAuthority();
   const [issuer, sibling] = [new TestAuthority('issuer', root), new TestAuthority('sibling', root)];

@@ -103,8 +103,9 @@ export class Feed<T = unknown> implements AsyncIterable<FeedMessage<T>> {
         .catch((error: unknown) => {
           if (signal?.aborted !== true) throw error;
         });
-      if (page === undefined) return;
-      if (page === 'again') continue;
+      if (page === undefined && signal?.aborted === true) return;
+      // A long poll that a proxy has ended has no page either.
+      if (page === undefined || page === 'again') continue;
       if (!isJudged && page.clusterId !== (clusterId ?? page.clusterId)) {
         if (await http.capabilities.has('generations')) continue;
         throw new QueenError(
