@@ -62,3 +62,17 @@ test('a feed beyond the limit gets later messages', async () => {
   await other.queue('q').send(7);
   expect((await next).value).toMatchObject({ payload: 7 });
 });
+
+test.each([
+  ['a partition', (queen) => queen.queue('late').partition('p')],
+  ['a namespace', (queen) => queen.queue().namespace('n')],
+])('a new group beyond the limit gets the first message of %s', async (_, select) => {
+  const { queen, other, paths } = await limited({ maxConnections: 2 });
+  const pop = select(queen).group('g').subscriptionMode('new').timeoutMillis(1500).pop();
+  await vi.waitUntil(() => paths.length > 0);
+  // Lets a poll that does not wait end.
+  await other.queue('other').timeoutMillis(3).pop();
+  await other.queue('late').namespace('n').create();
+  await other.queue('late').partition('p').send(7);
+  expect(await pop).toMatchObject([{ data: 7 }]);
+});

@@ -95,6 +95,7 @@ export async function pop(
     signal,
     lostCount: () => (attemptId === undefined ? 0 : lostCount),
     onUnknownOutcome: () => (lostCount += 1),
+    needsConnection: mayStartLate(settings),
     wantsBytes: frames,
     parseJson: connection.settings.parseJson,
     ...(wait && { longPollMs: timeout, timeoutMs: timeout + RESPONSE_MARGIN_MS }),
@@ -104,6 +105,18 @@ export async function pop(
   if (!Array.isArray(body?.messages)) throw unexpectedResponse('that of a pop', body);
   onDelivery?.(body);
   return { messages: deliveredMessages(body), autopilot: body.autopilot ?? null };
+}
+
+/**
+ * Whether the group may skip what is pushed between two empty pops. The broker stores no start for a partition or queue
+ * that does not exist yet, so `new`, which may also be its default, counts from the pop that first finds one.
+ */
+function mayStartLate(settings: PopSettings): boolean {
+  const { queue, partition, group, subscriptionMode, subscriptionFrom } = settings;
+  if (group === undefined || (queue !== undefined && partition === undefined)) return false;
+  return subscriptionFrom === undefined
+    ? subscriptionMode !== 'all'
+    : /now/i.test(subscriptionFrom);
 }
 
 /** The route of a pop, and what keeps its requests on one node. */

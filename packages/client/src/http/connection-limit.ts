@@ -31,6 +31,7 @@ interface Poll {
   readonly path: string;
   readonly body?: string | Uint8Array | undefined;
   readonly longPollMs?: number;
+  readonly needsConnection?: boolean;
   /** Only pops of durable queues have it. */
   readonly lostCount?: unknown;
   readonly signal?: AbortSignal | undefined;
@@ -73,7 +74,7 @@ export class ConnectionLimit {
     const endMs = SYSTEM_TIMERS.now() + request.longPollMs!;
     for (let count = 1; ; count += 1) {
       const leftMs = Math.max(1, Math.ceil(endMs - SYSTEM_TIMERS.now()));
-      if (this.#hasRoom()) {
+      if (this.#hasRoom() || request.needsConnection === true) {
         const release = this.#hold(endMs);
         return sender.send(count === 1 ? request : withWait(request, leftMs)).finally(release);
       }

@@ -73,6 +73,8 @@ export interface Request {
   readonly isStreamed?: boolean;
   /** How long a long poll asks the broker to wait: a result of `longPolls.waitMs`. */
   readonly longPollMs?: number;
+  /** Of a long poll: repeated short ones could miss a message, so it waits even beyond `maxConnections`. */
+  readonly needsConnection?: boolean;
   /** Of a leasing pop: its tries whose response was lost, which the broker then releases. Read at each attempt. */
   readonly lostCount?: () => number;
   readonly affinityKey?: string;
