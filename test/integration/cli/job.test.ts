@@ -114,3 +114,22 @@ test('a forced cancellation frees the partition, and finished records are remove
   expect(JSON.parse(out)).toEqual({ removed: 1, kept: 0 });
   expect(await queen.countJobs()).toMatchObject({ completed: 0, cancelled: 1 });
 });
+
+test('a submitted job has its options, and its payload as it was written', async () => {
+  const { queen, run, json } = await startCli();
+  const first = (await run('job submit q 12345678901234567890 --key k')).out.trim();
+  expect((await run(`job get ${first} --payload`)).out).toContain('12345678901234567890');
+  expect(await json('job submit q 1 --key k')).toEqual({ id: first, created: false });
+  const urgent = await json('job submit q 2 -p urgent --priority 5 -H a=b');
+  const { id } = await json(
+    `job submit q 3 --depends-on ${first} --depends-on ${urgent.id} --delay 1h`,
+  );
+  expect(await queen.job(id).status()).toMatchObject({
+    dependsOn: [first, urgent.id],
+    dueAt: expect.any(String),
+  });
+  expect(await queen.queue('q').batch(1).pop()).toMatchObject([{ data: 2, headers: { a: 'b' } }]);
+  for (const bad of ['text', '1 --priority 10', '1 --depends-on none'])
+    expect((await run(`job submit q ${bad}`)).code).not.toBe(0);
+  expect(await json('job list')).toHaveLength(3);
+});

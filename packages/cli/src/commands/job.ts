@@ -14,6 +14,7 @@ import { stringifyJson } from '../conventions/json.ts';
 import { printPages } from '../conventions/pages.ts';
 import { parseCount, parseDuration, parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
+import { addSubmit } from './job-submit.ts';
 import { shortTime } from './message-columns.ts';
 
 const ID = 'fe408a7c31d2k3v9b07qe001';
@@ -23,7 +24,8 @@ export function addJob(program: Command, context: CliContext): void {
   const job = program
     .command('job')
     .alias('jobs')
-    .description('list, count, show, retry, cancel and remove jobs');
+    .description('submit, list, count, show, retry, cancel and remove jobs');
+  addSubmit(job, context);
   addLists(job, context);
   addGet(job, context);
   addChanges(job, context);
