@@ -94,6 +94,11 @@ export function planPausePoolKey(
       'scope_denied',
       'a key or client token may only pause a key whose partitions it may all consume',
     );
+  if (key === '' && pauseEndUs(pause) === Infinity)
+    return refused(
+      'bad_request',
+      "the partition's name has no key for its pool, and the empty key cannot be resumed: send durationMs, or pause the partition",
+    );
   const stored = pools.settingsOf(pool, key)?.pause;
   const current = pauseEndUs(stored) > state.nowUs ? stored : undefined;
   const isUnchanged = pause ? pauseEndUs(pause) <= pauseEndUs(current) : current === undefined;

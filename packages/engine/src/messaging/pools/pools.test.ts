@@ -441,3 +441,12 @@ test('a pop that waits for the total is woken although another pop of its group 
   }
   expect(driver.signals().map(({ queue }) => queue)).toContain('q');
 });
+
+test('the empty key is paused only for a duration, because no path can resume it', () => {
+  const driver = new EngineDriver();
+  setPool(driver);
+  const target = { queue: 'q', group: 'g', partition: 'no-slash' };
+  const pause = (pause) => driver.plan({ kind: 'pausePoolKey', target, pause });
+  expect(pause({})).toMatchObject({ code: 'bad_request' });
+  expect(pause({ durationMs: 1000 })).toMatchObject({ result: 'changed', key: '' });
+});
