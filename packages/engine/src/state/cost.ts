@@ -146,7 +146,23 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
       bytes += BLOCK_LINKS_SIZE_MAX;
     }
   }
+  if (command.priorities !== undefined) work += priorityWork(command, known);
   return addCosts({ bytes, work }, laneCost(command, known));
+}
+
+/** Each priority that a push sets moves its partition in every group that keeps flows. */
+function priorityWork(
+  { groupColumns }: PushCommand,
+  known: readonly (QueueState | undefined)[],
+): number {
+  const counts = known.map((it) => it?.groups.filter(({ seat }) => seat?.isActive).length ?? 0);
+  let visits = 0;
+  for (let group = 0; group < groupColumns.length; group += PUSH_GROUP.WIDTH) {
+    const itemCount = groupColumns[group + PUSH_GROUP.ORDER_COUNT]!;
+    const marks = Math.min(itemCount, POOL_LIMITS.priorityMax);
+    visits += marks * counts[groupColumns[group + PUSH_GROUP.QUEUE]!]!;
+  }
+  return visits * WORK.FLOW_VISIT;
 }
 
 /**

@@ -17,6 +17,8 @@ export const WORK = {
   CURSOR_VISIT: 0.7,
   /** Offering a partition to a group. */
   GROUP_VISIT: 1 / 16,
+  /** The same for a group that keeps flows, because it is in a pool or has had priorities. */
+  FLOW_VISIT: 2,
   /** Copying a byte into the entry. */
   BYTE: 1 / 1024,
   /** A byte of an entry beyond its first 32 MiB. Growing and writing such an entry is slow. */

@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
-import { popCommand } from '../../testing/commands.ts';
+import { COST_BYTES_PER_WORK } from '../../state/work.ts';
+import { popCommand, pushCommand } from '../../testing/commands.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 import { setMode, settle } from '../../testing/pop-mode.ts';
@@ -449,4 +450,26 @@ test('the empty key is paused only for a duration, because no path can resume it
   const pause = (pause) => driver.plan({ kind: 'pausePoolKey', target, pause });
   expect(pause({})).toMatchObject({ code: 'bad_request' });
   expect(pause({ durationMs: 1000 })).toMatchObject({ result: 'changed', key: '' });
+});
+
+test('a push counts the work of moving its partitions in every group that keeps flows', () => {
+  const driver = new EngineDriver({ commandWorkMax: 4000 });
+  driver.checksRows = false;
+  const push = (count) => {
+    const items = Array.from({ length: count }, (_, i) => ({
+      queue: 'q',
+      partition: `p${i}`,
+      priority: 1,
+    }));
+    return driver.plan(
+      pushCommand(items, { idBase: driver.mintId(count), hashKey: driver.hashKey }),
+    );
+  };
+  push(1);
+  for (let i = 0; i < 40; i += 1) take(driver, 'q', { group: `g${i}` });
+  expect(push(50).kind).toBe('refused');
+  driver.cycle(() => {
+    expect(push(10).kind).toBe('push');
+    expect(driver.engine.cycleCostBytes).toBeGreaterThan(10 * 40 * 2 * COST_BYTES_PER_WORK);
+  });
 });

@@ -6,6 +6,7 @@ import { SortedRows } from '../../tables/sorted-rows.ts';
 import { LoadWait } from '../cold-sweep.ts';
 import type { GroupState, PoolSeat } from '../queue-state.ts';
 import type { State } from '../state.ts';
+import { WORK, chargeWork } from '../work.ts';
 import { FlowOrder } from './flow-order.ts';
 import type { PoolKeys } from './keys.ts';
 import { Priorities } from './priorities.ts';
@@ -110,6 +111,7 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   offer(ordinal: number): void {
     const row = this.group.queue.partitions.row(ordinal);
     if (row === 0) return;
+    chargeWork(this.#state, WORK.FLOW_VISIT);
     const { flows } = this.pool.keys;
     const key = this.keyOf(row, true);
     const flow = this.flowOf(key, this.priorityOf(row));
