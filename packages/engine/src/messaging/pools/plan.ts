@@ -123,15 +123,19 @@ export function keyOfPartition(
 }
 
 function ownsKey({ narrowing }: Scope, definition: PoolDefinition, key: string): boolean {
-  return definition.groups.some(({ queue: name, group, key: pattern = definition.key }) =>
-    allows(narrowing!.layers, {
+  return definition.groups.some(({ queue, group, key: pattern = definition.key }) => {
+    // With `{key}/*` no partition has the key `a/x`, although a grant for `a/*` covers `a/x/*`.
+    const sample = pattern.replaceAll('*', '').replace('{key}', () => key);
+    if (keyOfPartition(definition, { queue, group, partition: sample }) !== key) return false;
+    const partition = partitionsOfKey(pattern, key);
+    return allows(narrowing!.layers, {
       kind: 'queue',
       op: 'consume',
-      name,
+      name: queue,
       group,
-      partition: partitionsOfKey(pattern, key),
-    }),
-  );
+      partition,
+    });
+  });
 }
 
 function setRow(

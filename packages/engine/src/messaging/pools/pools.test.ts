@@ -1,5 +1,6 @@
 // Pools in the engine: who gets the next claim, what the limits allow, and what wakes a group.
 
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
 import { COST_BYTES_PER_WORK } from '../../state/work.ts';
@@ -472,4 +473,31 @@ test('a push counts the work of moving its partitions in every group that keeps 
     expect(push(10).kind).toBe('push');
     expect(driver.engine.cycleCostBytes).toBeGreaterThan(10 * 40 * 2 * COST_BYTES_PER_WORK);
   });
+});
+
+test('a narrowed caller pauses only a key that its own partitions have', () => {
+  const driver = new EngineDriver();
+  setPool(driver);
+  const grant = {
+    kind: 'queue',
+    name: 'q',
+    partition: 'a/*',
+    group: '*',
+    key: '*',
+    ops: ['consume'],
+  };
+  const access = { tenant: DEFAULT_TENANT, narrowing: { layers: [[grant]] } };
+  const outcomes = ['a', 'b', 'a/x'].map((key) =>
+    driver.plan({
+      kind: 'pausePoolKey',
+      access,
+      target: { pool: 'p', key },
+      pause: { durationMs: 1000 },
+    }),
+  );
+  expect(outcomes.map((it) => it.code ?? it.result)).toEqual([
+    'changed',
+    'scope_denied',
+    'scope_denied',
+  ]);
 });
