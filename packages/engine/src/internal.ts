@@ -111,5 +111,11 @@ export { readJobPage } from './features/jobs/queries/list.ts';
 export { readBudgetHolders, readBudgetUsage } from './features/quotas/budget-queries.ts';
 export { RESULT_ROW_BYTES } from './state/view.ts';
 export { MESSAGE_PAGE_BYTES } from './inspect/messages/message-list.ts';
-export { readKeyPause, readOverrides, readPool, readPools } from './messaging/pools/queries.ts';
+export {
+  readIdleKeys,
+  readKeyPause,
+  readOverrides,
+  readPool,
+  readPools,
+} from './messaging/pools/queries.ts';
 export type { PoolView } from './messaging/pools/queries.ts';

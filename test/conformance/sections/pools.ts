@@ -51,10 +51,10 @@ export const POOLS: Section = {
       const first = await scene.claim({ consumerGroup: scene.group, batch: 1 });
       expect(first).toMatchObject({ holdsSlots: true, messages: [{ partition: 'a:1' }] });
       expect(await nextPartition(scene)).toBe('b:1');
-      const key = { key: 'a', slots: 1, ready: 2, heldBy: 'concurrency' };
+      const key = { key: 'a', slots: 1, heldBy: 'concurrency' };
       expect(await scene.get(`${path}/keys`)).toMatchObject({
         slots: 2,
-        keys: [key, { key: 'b' }],
+        keys: [{ ...key, ready: 2 }, { key: 'b' }],
       });
       const place = `/consumer-groups/${scene.group}/queues/${scene.queue}/partitions/a:2`;
       expect(await scene.get(`${place}/explain`)).toMatchObject({
@@ -65,6 +65,17 @@ export const POOLS: Section = {
       const waiting = nextPartition(scene);
       expectJson(await scene.send('PUT', `${path}/keys/a`, { concurrency: 2 }), 200);
       expect(await waiting).toBe('a:2');
+    }),
+    rule('§30 in pop mode keys share a batch, and each partition counts once', async (scene) => {
+      await push(
+        scene,
+        inPartitions(...Array.from({ length: 40 }, (_, i) => `${i < 20 ? 'a' : 'b'}:1`)),
+      );
+      await setPool(scene);
+      const mode = `/consumer-groups/${scene.group}/queues/${scene.queue}/mode`;
+      expectJson(await scene.send('PUT', mode, { mode: 'pop', subscriptionMode: 'all' }), 200);
+      const popped = await scene.claim({ consumerGroup: scene.group, batch: 20, partitions: 20 });
+      expect(popped).toMatchObject({ partitionsClaimed: 2, messages: { length: 20 } });
     }),
     rule('§30 a paused key gets nothing until it is resumed', async (scene) => {
       await push(scene, inPartitions('a:1', 'b:1'));

@@ -152,10 +152,6 @@ export interface Explanation {
     /** Empty for the partitions whose names do not match the pattern. */
     key: string;
     slots: number;
-    /** Its partitions that wait for a pop. One that is leased counts if it got more messages. */
-    ready: number;
-    /** For how long it has had such partitions without a delivery. */
-    waitMs: number;
     heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
     /** Slots: leased partitions, or in pop mode leased messages. */
     concurrency: number | null;
@@ -853,7 +849,7 @@ export type PoolKeyList = {
   slots: number;
   /** The keys that have slots or ready partitions. */
   activeKeys: number;
-  /** False while the leader is still finding the ready partitions. */
+  /** False while the leader is still finding the ready partitions. A standby counts none. */
   complete: boolean;
   /** The most slots first, then the most ready partitions. Idle keys with a pause or an override follow. */
   keys: PoolKey[];

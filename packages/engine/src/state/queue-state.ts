@@ -521,6 +521,8 @@ export interface GroupWatcher {
 export interface PoolSeat {
   /** Whether the pool keeps the group's ready partitions, in place of its ring. */
   readonly isActive: boolean;
+  /** Whether the pool exists only for the group's priorities. */
+  readonly isPrivate: boolean;
   readonly hasWork: boolean;
   /** The limit of the pool that holds partitions back, if one does. */
   readonly heldBy: EmptyReason | undefined;

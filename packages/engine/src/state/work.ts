@@ -17,7 +17,7 @@ export const WORK = {
   CURSOR_VISIT: 0.7,
   /** Offering a partition to a group. */
   GROUP_VISIT: 1 / 16,
-  /** The same for a group that keeps flows, because it is in a pool or has had priorities. */
+  /** The same for a group that keeps flows, because it is in a pool or has priorities. */
   FLOW_VISIT: 2,
   /** Copying a byte into the entry. */
   BYTE: 1 / 1024,

@@ -368,6 +368,18 @@ test('a filtered group that is deleted and made again is in its pool again', () 
   expect(driver.pop({ queue: 'r', group: 'g' }).reason).toBe('inflight_limit');
 });
 
+test('a group gets its ready ring back once its priorities are gone', () => {
+  const driver = new EngineDriver();
+  fill(driver, 'q', 'a', 3);
+  driver.push({ queue: 'q', partition: 'urgent', priority: 1 });
+  complete(driver, take(driver));
+  expect(driver.engine.state.flow.pools.size).toBe(1);
+  driver.wait(61);
+  driver.cycle(() => driver.engine.planDue());
+  expect(driver.engine.state.flow.pools.size).toBe(0);
+  expect(takeAll(driver)).toHaveLength(3);
+});
+
 test('the same definition again writes nothing', () => {
   const driver = new EngineDriver();
   setPool(driver);

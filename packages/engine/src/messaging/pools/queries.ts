@@ -102,8 +102,33 @@ export function* readOverrides(
 
 /** Plans one step of reading the busiest keys, or one key with its holders. It has no effects. */
 export function planReadPoolKeys(
-  { state, scope }: PlanContext,
+  context: PlanContext,
+  command: CommandOf<'readPoolKeys'>,
+): OutcomeFor<'readPoolKeys'> {
+  return stepOverKeys(context, command, true);
+}
+
+/** The same on a standby or a fenced source. Neither delivers, so it knows the slots and no ready partitions. */
+export function* readIdleKeys(
+  view: EngineView,
+  command: CommandOf<'readPoolKeys'>,
+): Read<OutcomeFor<'readPoolKeys'>> {
+  const pool = view.state
+    .feature(RunningPools)
+    .get({ tenant: view.scope.tenant, name: command.pool });
+  if (pool?.members.some((it) => it?.isActive) === true) pool.dissolve();
+  let outcome = stepOverKeys(view, command, false);
+  while (outcome.next !== undefined) {
+    yield;
+    outcome = stepOverKeys(view, { ...command, from: outcome.next }, false);
+  }
+  return outcome;
+}
+
+function stepOverKeys(
+  { state, scope }: Pick<EngineView, 'state' | 'scope'>,
   { pool: name, key: wanted, limit, from }: CommandOf<'readPoolKeys'>,
+  isLeader: boolean,
 ): OutcomeFor<'readPoolKeys'> {
   const running = state.feature(RunningPools);
   const pool = running.get({ tenant: scope.tenant, name });
@@ -119,12 +144,13 @@ export function planReadPoolKeys(
   } as const;
   if (pool === undefined || !seesPool(scope, pool.definition)) return none;
   const members = membersOf(pool).filter(({ group }) => group.isRegistered);
-  for (const member of from === undefined ? members : []) {
+  for (const member of isLeader && from === undefined ? members : []) {
     running.activate(member);
     walk(state, member.group, WALKED_MAX);
   }
   const { rows, slots } = pool.keys;
-  const isComplete = members.every(({ group }) => group.walkFrom >= group.queue.partitions.end);
+  const isComplete =
+    isLeader && members.every(({ group }) => group.walkFrom >= group.queue.partitions.end);
   const found = { ...none, isFound: true, slots, activeKeys: rows.allocator.liveCount, isComplete };
   if (wanted !== undefined)
     return {
@@ -134,7 +160,7 @@ export function planReadPoolKeys(
     };
   const start = from?.row ?? 1;
   const end = Math.min(start + STEP_KEYS, rows.allocator.highWater + 1);
-  chargeWork(state, (end - start) / 4);
+  if (isLeader) chargeWork(state, (end - start) / 4);
   const best = [...(from?.best ?? []), ...Array.from({ length: end - start }, (_, i) => start + i)]
     .filter((key) => rows.allocator.isLive(key))
     .map((key) => [key, rows.get(key, KEY.SLOTS), readyOf(pool, key)] as const)

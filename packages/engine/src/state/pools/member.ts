@@ -69,6 +69,10 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
     this.order = new FlowOrder(pool.keys.flows);
   }
 
+  get isPrivate(): boolean {
+    return this.#pattern === undefined;
+  }
+
   get hasWork(): boolean {
     return this.order.size > 0 && !this.isWaiting;
   }

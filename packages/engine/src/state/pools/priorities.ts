@@ -93,7 +93,10 @@ export class Priorities {
 
   #count(partition: number, change: number): void {
     const { partitions, queues } = this.#state;
-    queues.get(partitions.queue.get(partitions.numbers.get(partition)))!.priorityCount += change;
+    const queue = queues.get(partitions.queue.get(partitions.numbers.get(partition)))!;
+    queue.priorityCount += change;
+    if (change === 0 || queue.priorityCount > 0) return;
+    for (const { seat } of queue.groups) if (seat?.isPrivate === true) seat.dissolve();
   }
 
   #keyOf(partition: number, priority: number): Uint8Array {

@@ -79,7 +79,12 @@ export function* renderPop(
     (outcome.holdsSlots ? ',"holdsSlots":true' : '') +
     (autopilot ? `,"autopilot":${JSON.stringify(autopilot)}` : '') +
     (mode === undefined ? '' : `,"mode":"${mode}"`);
-  writer.json(`],"partitionsClaimed":${claims.length}${flags}}`);
+  // In pop mode, a pool may take a partition in several parts.
+  const claimed =
+    mode === undefined || claims.length === 1
+      ? claims.length
+      : new Set(claims.map((it) => it.partitionNumber)).size;
+  writer.json(`],"partitionsClaimed":${claimed}${flags}}`);
   return writer.finish();
 }
 

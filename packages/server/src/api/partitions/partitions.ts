@@ -131,6 +131,9 @@ function explanationBody(found: Explanation, calendar: Calendar): object {
     pool: found.pool && {
       name: found.pool.name,
       ...keyDetailBody(found.pool, found.pool.holders, calendar),
+      // Only the leader knows these.
+      ready: undefined,
+      waitMs: undefined,
     },
     lease:
       lease === undefined

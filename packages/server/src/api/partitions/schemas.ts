@@ -63,7 +63,8 @@ export const Explanation = z
       .optional()
       .describe('The oldest pending message may have crashed a worker.'),
     pause: Pause.optional(),
-    pool: PoolKeyDetail.extend({ name: z.string() })
+    pool: PoolKeyDetail.omit({ ready: true, waitMs: true })
+      .extend({ name: z.string() })
       .optional()
       .describe(
         "The partition's key, if the group is in a pool. It has holders only while it is held back.",

@@ -1,8 +1,14 @@
 // Handlers of the routes of pools.
 
-import { readKeyPause, readOverrides, readPool, readPools } from '@queen-ts/engine/internal';
+import {
+  readIdleKeys,
+  readKeyPause,
+  readOverrides,
+  readPool,
+  readPools,
+} from '@queen-ts/engine/internal';
 import { BrokerError, shown } from '@queen-ts/protocol';
-import type { CommandOf } from '@queen-ts/protocol';
+import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
 import { POOL_LIMITS } from '@queen-ts/protocol/internal';
 import type { Calendar, KeyUse, Pause, SlotHolder } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
@@ -187,14 +193,26 @@ function keyBody(use: KeyUse, calendar: Calendar): object {
   };
 }
 
+function readKeys(
+  edge: Edge,
+  exchange: Exchange,
+  command: CommandOf<'readPoolKeys'>,
+): Promise<OutcomeFor<'readPoolKeys'>> {
+  return submitCommand(edge, { exchange }, command).catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'standby') throw error;
+    return readState(edge, (view) => readIdleKeys(view, command));
+  });
+}
+
 export async function listKeys(edge: Edge, exchange: Exchange): Promise<Response> {
   const [pool, limit] = [poolOf(exchange), queryLimit(queryOf(exchange), POOL_PAGE)];
   await edge.room?.reserve(limit * KEY_BYTES);
-  const found = await submitCommand(
-    edge,
-    { exchange },
-    { kind: 'readPoolKeys', pool, key: undefined, limit },
-  );
+  const found = await readKeys(edge, exchange, {
+    kind: 'readPoolKeys',
+    pool,
+    key: undefined,
+    limit,
+  });
   if (!found.isFound) throw noPool(pool);
   const { slots, activeKeys, isComplete: complete } = found;
   return json({
@@ -207,11 +225,11 @@ export async function listKeys(edge: Edge, exchange: Exchange): Promise<Response
 
 export async function showKey(edge: Edge, exchange: Exchange): Promise<Response> {
   const at = keyOf(exchange);
-  const { isFound, keys, holders } = await submitCommand(
-    edge,
-    { exchange },
-    { kind: 'readPoolKeys', ...at, limit: 1 },
-  );
+  const { isFound, keys, holders } = await readKeys(edge, exchange, {
+    kind: 'readPoolKeys',
+    ...at,
+    limit: 1,
+  });
   if (!isFound) throw noPool(at.pool);
   return json(keyDetailBody(keys[0]!, holders, edge.broker.calendar));
 }

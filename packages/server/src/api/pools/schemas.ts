@@ -87,7 +87,11 @@ export const PoolKeyDetail = PoolKey.extend({
 export const PoolKeyList = z.object({
   slots: Count.describe('Of all keys.'),
   activeKeys: Count.describe('The keys that have slots or ready partitions.'),
-  complete: z.boolean().describe('False while the leader is still finding the ready partitions.'),
+  complete: z
+    .boolean()
+    .describe(
+      'False while the leader is still finding the ready partitions. A standby counts none.',
+    ),
   keys: z
     .array(PoolKey)
     .describe(
