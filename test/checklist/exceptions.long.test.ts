@@ -186,6 +186,8 @@ async function createDueWork({ send, submit }, broker) {
       { items: [{ queue: 'c', payload: null, headers: { 'kafka.value': 'null' } }] },
     ],
     ['POST', '/consumer-groups/w/queues/jobs/partitions/waiting/pause', { durationMs: 1e8 }],
+    ['POST', '/pools/llm/keys/timed/pause', { durationMs: 1e8 }],
+    ['POST', '/push', { items: [{ queue: 'jobs', payload: 1, priority: 1 }] }],
     ['DELETE', '/resources/queues/t/partitions/key'],
     ['PUT', '/consumer-groups/r/queues/orders/limits', { partitionRate: { count: 1, perMs: 1e6 } }],
     ['GET', '/pop/queue/orders?consumerGroup=r&wait=false'],

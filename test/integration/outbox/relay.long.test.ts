@@ -236,11 +236,11 @@ test('jobs keep their ids, their options and their order among messages, also wi
 
 test('a job that the broker cannot take is refused, and stays', async () => {
   const { relay, connect, add, left, pool } = await start();
-  const { id } = await outbox.submit(await connect(), 'q', 0, { dependsOn: ['unknown'] });
+  const { id } = await outbox.submit(await connect(), 'q', 0, { delay: '1000d' });
   await add('a', 0);
   await relay();
   await left(1);
-  await expect(outbox.sent(pool, id, { timeout: '1ms' })).rejects.toThrow('job_not_found');
+  await expect(outbox.sent(pool, id, { timeout: '1ms' })).rejects.toThrow('timer_horizon_exceeded');
 });
 
 test('a batch of large rows is bounded', async () => {

@@ -8,7 +8,7 @@ import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { PoolDefinitions } from '../../state/pools/definitions.ts';
 import { Priorities, decodeMark } from '../../state/pools/priorities.ts';
-import { NamedPool, RunningPools } from '../../state/pools/running.ts';
+import { changingPools, NamedPool, RunningPools } from '../../state/pools/running.ts';
 import { wakeGroup } from '../../state/readiness.ts';
 import { removingRows } from '../../state/tenancy/remove-rows.ts';
 import { chargeWork } from '../../state/work.ts';
@@ -57,7 +57,7 @@ export const POOLS: EngineFeature = {
     {
       job: JOB,
       nextUs: (state) => (state.feature(RunningPools).busy.size > 0 ? 0 : Infinity),
-      planItem: stepPool,
+      planItem: (context) => changingPools(context.state, () => stepPool(context)),
     },
     dueRows({
       job: JOB,

@@ -3,7 +3,7 @@
 import type { PlanContext } from '../../state/plan-context.ts';
 import { TOTAL } from '../../state/pools/keys.ts';
 import type { Member } from '../../state/pools/pool.ts';
-import { RunningPools } from '../../state/pools/running.ts';
+import { changingPools, RunningPools } from '../../state/pools/running.ts';
 import { slotsOf } from '../../state/pools/slots.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -11,7 +11,9 @@ import type { State } from '../../state/state.ts';
 /** The member that decides a group's claims. Undefined for nearly every group: one without a pool and without priorities. */
 export function memberOf(state: State, group: GroupState): Member | undefined {
   const mayHaveOne = group.seat !== undefined || group.queue.priorityCount > 0 || state.hasPools;
-  return mayHaveOne ? state.feature(RunningPools).memberOf(group) : undefined;
+  return mayHaveOne
+    ? changingPools(state, () => state.feature(RunningPools).memberOf(group))
+    : undefined;
 }
 
 /** Whether the pool, if there is one, has a slot for a cursor's lease that has expired. */

@@ -35,12 +35,13 @@ export function planSetPool(
   const pools = state.feature(PoolDefinitions);
   const pool = { tenant: scope.tenant, name };
   const old = pools.get(pool);
+  if (definition === undefined && !(old && seesPool(scope, old)))
+    return { kind: 'setPool', result: 'noPool' };
   if ([old, definition].some((it) => it !== undefined && !seesPool(scope, it)))
     return refused(
       'forbidden',
       'the caller needs a grant for every queue that the pool has, and will have',
     );
-  if ((old ?? definition) === undefined) return { kind: 'setPool', result: 'noPool' };
   for (const { queue, group } of definition?.groups ?? []) {
     chargeWork(state, WORK.ROW);
     const other = pools.poolOf(scope.tenant, queue, group) ?? name;

@@ -15,7 +15,7 @@ import { POOL_ROW, PoolDefinitions, parseRow, poolRowKey } from '../../state/poo
 import { TOTAL } from '../../state/pools/keys.ts';
 import type { Member, Pool } from '../../state/pools/pool.ts';
 import { FLOW, KEY } from '../../state/pools/rows.ts';
-import { RunningPools } from '../../state/pools/running.ts';
+import { changingPools, RunningPools } from '../../state/pools/running.ts';
 import type { NamedPool } from '../../state/pools/running.ts';
 import { eachSlotHolder } from '../../state/pools/slots.ts';
 import { firstKeys, scanRows } from '../../state/scans.ts';
@@ -105,7 +105,7 @@ export function planReadPoolKeys(
   context: PlanContext,
   command: CommandOf<'readPoolKeys'>,
 ): OutcomeFor<'readPoolKeys'> {
-  return stepOverKeys(context, command, true);
+  return changingPools(context.state, () => stepOverKeys(context, command, true));
 }
 
 /** The same on a standby or a fenced source. Neither delivers, so it knows the slots and no ready partitions. */
@@ -113,15 +113,15 @@ export function* readIdleKeys(
   view: EngineView,
   command: CommandOf<'readPoolKeys'>,
 ): Read<OutcomeFor<'readPoolKeys'>> {
-  const pool = view.state
-    .feature(RunningPools)
-    .get({ tenant: view.scope.tenant, name: command.pool });
-  if (pool?.members.some((it) => it?.isActive) === true) pool.dissolve();
-  let outcome = stepOverKeys(view, command, false);
-  while (outcome.next !== undefined) {
-    yield;
-    outcome = stepOverKeys(view, { ...command, from: outcome.next }, false);
-  }
+  const { state, scope } = view;
+  const step = (from: typeof command.from): OutcomeFor<'readPoolKeys'> =>
+    changingPools(state, () => {
+      const pool = state.feature(RunningPools).get({ tenant: scope.tenant, name: command.pool });
+      if (pool?.members.some((it) => it?.isActive) === true) pool.dissolve();
+      return stepOverKeys(view, { ...command, from }, false);
+    });
+  let outcome = step(undefined);
+  for (; outcome.next !== undefined; outcome = step(outcome.next)) yield;
   return outcome;
 }
 
@@ -191,8 +191,10 @@ export function poolPlaceOf(
 ): PoolPlace | undefined {
   const name = state.feature(PoolDefinitions).poolOf(scope.tenant, at.queue, at.group);
   if (name === undefined) return undefined;
-  const pool = state.feature(RunningPools).get({ tenant: scope.tenant, name })!;
-  const use = useOfKey(state, pool, keyOfPartition(pool.definition, at), nowUs);
+  const [pool, use] = changingPools(state, () => {
+    const found = state.feature(RunningPools).get({ tenant: scope.tenant, name })!;
+    return [found, useOfKey(state, found, keyOfPartition(found.definition, at), nowUs)] as const;
+  });
   const isListed =
     scope.narrowing === undefined && seesPool(scope, pool.definition) && use.heldBy !== undefined;
   const key = use.heldBy === 'totalConcurrency' ? undefined : use.key;

@@ -3,6 +3,7 @@
 import type { EmptyReason } from '@queen-ts/protocol';
 import { PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { changingPools } from '../../state/pools/running.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { claimWithinLimits, holdOf, isPartitionWaiting } from '../flow-control/throttle.ts';
 import { ensureRegistered, isCrowded } from '../groups/create.ts';
@@ -70,8 +71,10 @@ function claimReady(
 ): EmptyReason | undefined {
   const member = memberOf(context.state, group);
   if (member !== undefined)
-    return claimFlows(context, claiming, member, (firsts, row) =>
-      claimRow(context, claiming, firsts, group, row),
+    return changingPools(context.state, () =>
+      claimFlows(context, claiming, member, (firsts, row) =>
+        claimRow(context, claiming, firsts, group, row),
+      ),
     );
   const firsts = new FirstDeliveries(context, claiming, group);
   const candidates = new Candidates(context, claiming, group);

@@ -7,6 +7,7 @@ import type { EmptyReason, PopCommand, PopOutcome, Refused } from '@queen-ts/pro
 import { mayRegister } from '@queen-ts/protocol/internal';
 import { newCursor } from '../../state/cursors.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
+import { changingPools } from '../../state/pools/running.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { noteWorker } from '../delivery-notes/plan.ts';
@@ -187,8 +188,10 @@ function claimPinned(
 ): EmptyReason | undefined {
   const member = memberOf(context.state, target.group);
   if (member !== undefined)
-    return claimPinnedInPool(context, claiming, { member, row: target.row }, (firsts, row) =>
-      firsts.claim(row, target.seed) ? undefined : claimPartition(context, claiming, target),
+    return changingPools(context.state, () =>
+      claimPinnedInPool(context, claiming, { member, row: target.row }, (firsts, row) =>
+        firsts.claim(row, target.seed) ? undefined : claimPartition(context, claiming, target),
+      ),
     );
   const firsts = new FirstDeliveries(context, claiming, target.group);
   if (!firsts.claim(target.row, target.seed)) return claimPartition(context, claiming, target);

@@ -33,6 +33,16 @@ export class NamedPool extends Pool {
   }
 }
 
+/** Runs code that changes pools without an effect. If it throws, nothing would restore them, so all are built anew. */
+export function changingPools<T>(state: State, change: () => T): T {
+  try {
+    return change();
+  } catch (error) {
+    for (const pool of state.flow.pools.values() as Iterable<Pool>) pool.dissolve();
+    throw error;
+  }
+}
+
 export class RunningPools {
   /** The pools that may have partitions left to walk, or keys left to review. */
   readonly busy = new Set<Pool>();

@@ -155,6 +155,7 @@ const PAUSE_KEY: FeatureCommandTraits<PausePoolKeyCommand, RecordOf<typeof PAUSE
   ...TRAITS,
   kind: 'pausePoolKey',
   outcome: PAUSE_KEY_OUTCOME,
+  namedQueues: ({ target }) => ('queue' in target ? [target.queue] : []),
 };
 
 const READ_KEYS: FeatureCommandTraits<ReadPoolKeysCommand, RecordOf<typeof READ_KEYS_OUTCOME>> = {

@@ -119,6 +119,7 @@ describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
       for (const name of ['nightly', 'paused'])
         await node.send({ tenant }, ['DELETE', `/schedules/${name}`]);
       await node.send({ tenant }, ['DELETE', '/streams/v1/queries/totals']);
+      await node.send({ tenant }, ['DELETE', '/pools/llm']);
       for (const key of ['orders/k', 'queen-locks/jobs%230'])
         await node.send({ tenant }, ['DELETE', `/kv/${key}`]);
     }
