@@ -35,6 +35,11 @@ const ROUTES = Object.entries(DOCUMENT.paths).flatMap(([path, methods]) =>
     }),
 );
 
+/** Once Eve has paused her own key, she gets no more leases to use. */
+const PAUSES_LAST = ROUTES.toSorted(
+  (a, b) => Number(a.id.startsWith('pause')) - Number(b.id.startsWith('pause')),
+);
+
 const GRANTS = [
   { queue: 'inbox', partition: '{sub}', group: 'app', ops: ['produce', 'consume', 'read'] },
   { kv: 'drafts', key: '{sub}/*', ops: ['read', 'write'] },
@@ -53,9 +58,8 @@ const NO_ID = '00000000-0000-7000-8000-000000000001';
 /** The values of each text. The first is the usual one. A new text parameter fails the test until it is listed. */
 function textsOf(eve = {}, bob = {}): Record<string, string[]> {
   const both = (name: string): string[] => [eve[name] ?? NO_ID, bob[name] ?? NO_ID, NO_ID];
-  const shared = 'Idempotency-Key attemptId access_token workerId txn error namespace task'.split(
-    ' ',
-  );
+  const shared =
+    'Idempotency-Key attemptId access_token workerId txn error namespace task by reason'.split(' ');
   return {
     ...Object.fromEntries(shared.map((name) => [name, ['same']])),
     ...Object.fromEntries(
@@ -67,7 +71,8 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     partition: ['eve', 'bob'],
     consumerGroup: ['app', 'other'],
     ns: ['drafts', 'queen-locks'],
-    key: ['eve/1', 'bob/1'],
+    pool: ['shared'],
+    key: ['eve/1', 'bob/1', 'eve', 'bob'],
     keys: ['eve/1', 'bob/1'],
     timerKey: ['eve', 'bob'],
     ...Object.fromEntries(['id', 'ids', 'jobId', 'dependsOn'].map((it) => [it, ['eve', 'bob']])),
@@ -145,6 +150,7 @@ async function start(kind: string) {
   const admin = broker.connect({ bearerToken: await sign({ role: 'admin' }) });
   await admin.keys.create({ name: 'app', grants: GRANTS });
   await admin.queue('inbox').config({ preset: 'events' }).create();
+  await admin.admin.setPool('shared', { key: '{key}', groups: [{ queue: 'inbox', group: 'app' }] });
   if (kind === 'pop-mode') await admin.queue('inbox').group('app').setMode('pop');
   if (kind === 'filtered')
     await admin.admin.setFilter('inbox', 'app', 'data exists', { start: 'all' });
@@ -297,7 +303,7 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     const accepted = new Set<string>();
     let own;
     // The first pop can decide how a group starts, so Eve pops before Bob has.
-    for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...ROUTES]) {
+    for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
       for (const make of makersOf(dice, '', route.schema)) {
         // With all of Bob's names at once, only the grants keep a request from working.
         const texts = dice.chance(0.25) ? textsOf(bob.held, bob.held) : textsOf(own, bob.held);

@@ -45,6 +45,24 @@ export const POOLS: Section = {
       expect(expectJson(await scene.send('DELETE', path), 200)).toEqual({ deleted: true });
       expectError(await scene.send('GET', path), 404);
     }),
+    rule(
+      '§30 overrides and pauses are listed, and an override is removed by itself',
+      async (scene) => {
+        const path = await setPool(scene);
+        const { pools } = await scene.get(`/pools?after=${scene.queue.slice(0, -1)}`);
+        expect(pools).toContainEqual(await scene.get(path));
+        expectJson(await scene.send('PUT', `${path}/keys/a`, { weight: 3 }), 200);
+        await scene.post(`${path}/keys/a/pause`, { reason: 'why' });
+        expect(await scene.get(`${path}/overrides`)).toMatchObject({
+          overrides: [{ key: 'a', weight: 3 }],
+        });
+        expectJson(await scene.send('DELETE', `${path}/keys/a`), 200);
+        expect(await scene.get(`${path}/keys/a`)).toMatchObject({
+          weight: 1,
+          pause: { reason: 'why' },
+        });
+      },
+    ),
     rule('§30 keys take turns, and a key at its limit is explained', async (scene) => {
       await push(scene, inPartitions('a:1', 'a:2', 'a:3', 'b:1'));
       const path = await setPool(scene, { perKey: { concurrency: 1 } });
