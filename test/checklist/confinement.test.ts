@@ -75,7 +75,8 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     key: ['eve/1', 'bob/1', 'eve', 'bob'],
     keys: ['eve/1', 'bob/1'],
     timerKey: ['eve', 'bob'],
-    ...Object.fromEntries(['id', 'ids', 'jobId', 'dependsOn'].map((it) => [it, ['eve', 'bob']])),
+    ...Object.fromEntries(['id', 'ids', 'dependsOn'].map((it) => [it, ['eve', 'bob']])),
+    jobId: [eve['jobId'] ?? 'eve', 'bob'],
     group: ['app', 'other'],
     state: ['waiting'],
     prefix: ['eve/', 'bob', ''],
@@ -289,6 +290,18 @@ function requestOf({ method, path, parameters }: (typeof ROUTES)[number], values
   ] as const;
 }
 
+/** Submits a job of Eve's, and completes what is ahead of it. Returns its delivery. */
+async function runningJob(eve, held) {
+  await eve('POST', 'jobs', { jobs: [{ queue: 'inbox', partition: 'eve', id: 'running', payload: 1 }] });
+  let own = held;
+  for (let left = 500; left > 0 && own.jobId !== 'running'; left -= 1) {
+    const { transactionId, partitionId, leaseId } = own;
+    await eve('POST', 'ack', { transactionId, partitionId, leaseId, consumerGroup: 'app', status: 'completed' });
+    own = (await eve('GET', popOf('eve'))).messages.at(-1) ?? own;
+  }
+  return own;
+}
+
 test.each(['ordered', 'pop-mode', 'filtered'])(
   `no request of one subject reaches another: %s group, seed ${testSeed()} @slow`,
   async (kind) => {
@@ -304,6 +317,7 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     let own;
     // The first pop can decide how a group starts, so Eve pops before Bob has.
     for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
+      if (route.id === 'completeJob') own = await runningJob(eve, own);
       for (const make of makersOf(dice, '', route.schema)) {
         // With all of Bob's names at once, only the grants keep a request from working.
         const texts = dice.chance(0.25) ? textsOf(bob.held, bob.held) : textsOf(own, bob.held);
