@@ -1,5 +1,6 @@
 // Runs the jobs of a worker: no more at once than its concurrency, and never two of one ordered partition.
 
+import { BusyMap } from '../platform/busy-map.ts';
 import type { Timers } from '../platform/time.ts';
 import type { Job } from './job.ts';
 import { PREFETCH_WAIT_MS_MAX } from './prefetch.ts';
@@ -28,7 +29,7 @@ export class Slots {
   #next = 0;
   /** Jobs that wait for an earlier handler of their partition, whose lease was lost. */
   #blocked: Job[] = [];
-  readonly #busyPartitions = new Map<string, Job>();
+  readonly #busyPartitions = new BusyMap<string, Job>();
   #sliceEndMs = 0;
   #cancelTimer: (() => void) | undefined;
 
