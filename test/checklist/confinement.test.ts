@@ -294,10 +294,10 @@ function requestOf({ method, path, parameters }: (typeof ROUTES)[number], values
 async function runningJob(eve, held) {
   await eve('POST', 'jobs', { jobs: [{ queue: 'inbox', partition: 'eve', id: 'running', payload: 1 }] });
   let own = held;
-  for (let left = 500; left > 0 && own.jobId !== 'running'; left -= 1) {
+  for (let left = 50; left > 0 && own.jobId !== 'running'; left -= 1) {
     const { transactionId, partitionId, leaseId } = own;
     await eve('POST', 'ack', { transactionId, partitionId, leaseId, consumerGroup: 'app', status: 'completed' });
-    own = (await eve('GET', popOf('eve'))).messages.at(-1) ?? own;
+    own = (await eve('GET', popOf('eve').replace('wait=false', 'wait=true&timeout=1000'))).messages[0] ?? own;
   }
   return own;
 }

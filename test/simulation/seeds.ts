@@ -15,7 +15,7 @@ export const GROUP_MOVES_SEED = 407;
 export const LEGACY_SEED = 221;
 
 /** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
-export const SITE_SEEDS = [6, 30, 37, 2, 20_332];
+export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53];
 
 /** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. */
 export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 30, 31, 37, 43, 45, 51];

@@ -63,7 +63,7 @@ export class MixedJobs {
     yield* dice.weighted<() => Script>([
       [() => this.#submit(recent.map(({ id }) => id)), 7],
       [() => this.#cancel(dice.pick(recent)), 3],
-      [() => this.#readResults(), 1],
+      [() => this.readResults(), 1],
       [() => this.#removeRecords(), this.#isCompact ? 0.5 : 0],
     ])();
   }
@@ -107,7 +107,7 @@ export class MixedJobs {
   }
 
   /** A long result is read from the log of any member. */
-  *#readResults(): Script {
+  *readResults(): Script {
     const ids = [...this.#records.values()].filter((it) => it.result).map(({ id }) => id);
     if (ids.length === 0) return;
     const found = yield* read((view) => readJobsById(view, ids.slice(-20), false), {

@@ -86,6 +86,7 @@ export class MixedWorkload {
     if (liftsLimits) {
       yield* startAll();
       yield* this.checks.pool.resumeAll();
+      yield* this.checks.jobs.readResults();
       yield* submit({ kind: 'schedule', op: 'delete', name: operator.SCHEDULE });
     }
     for (const { queue, group } of this.#backlogs()) {
