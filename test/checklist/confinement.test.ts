@@ -174,6 +174,7 @@ async function start(kind: string) {
     };
     return Object.assign(send, {
       connect: (options) => broker.connect({ bearerToken, ...options }),
+      skipAll: () => admin.admin.seekConsumerGroup('app', 'inbox', { toEnd: true, partition: sub }),
     });
   };
 }
@@ -290,16 +291,11 @@ function requestOf({ method, path, parameters }: (typeof ROUTES)[number], values
   ] as const;
 }
 
-/** Submits a job of Eve's, and completes what is ahead of it. Returns its delivery. */
-async function runningJob(eve, held) {
-  await eve('POST', 'jobs', { jobs: [{ queue: 'inbox', partition: 'eve', id: 'running', payload: 1 }] });
-  let own = held;
-  for (let left = 50; left > 0 && own.jobId !== 'running'; left -= 1) {
-    const { transactionId, partitionId, leaseId } = own;
-    await eve('POST', 'ack', { transactionId, partitionId, leaseId, consumerGroup: 'app', status: 'completed' });
-    own = (await eve('GET', popOf('eve').replace('wait=false', 'wait=true&timeout=1000'))).messages[0] ?? own;
-  }
-  return own;
+/** Gives Eve a job that runs, whatever leases her earlier requests have left. Returns its delivery. */
+async function runningJob(eve) {
+  await eve.skipAll();
+  await eve('POST', 'jobs', { jobs: [{ queue: 'inbox', partition: 'eve', payload: 1 }] });
+  return (await eve('GET', popOf('eve').replace('wait=false', 'wait=true'))).messages[0];
 }
 
 test.each(['ordered', 'pop-mode', 'filtered'])(
@@ -317,7 +313,7 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     let own;
     // The first pop can decide how a group starts, so Eve pops before Bob has.
     for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
-      if (route.id === 'completeJob') own = await runningJob(eve, own);
+      if (route.id === 'completeJob') own = await runningJob(eve);
       for (const make of makersOf(dice, '', route.schema)) {
         // With all of Bob's names at once, only the grants keep a request from working.
         const texts = dice.chance(0.25) ? textsOf(bob.held, bob.held) : textsOf(own, bob.held);

@@ -1,6 +1,7 @@
 // What only the other workspace packages need from @queen-ts/client. Any release may change it.
 // The published command line bundles its own copy of this entry, so export no class and no state here.
 
+export { decodeFramedPop, isFramedPop } from './binary/framed-pop.ts';
 export { reportQueueOf } from './features/fan-out/convention.ts';
 export { isOpen as isJobOpen, JOB_STATES } from './features/jobs/status.ts';
 export { readDuration } from './input/duration.ts';

@@ -1,7 +1,7 @@
 // The mark that a delivered job has, and pops whose partition has cancelled jobs.
 
 import { describe, expect, test } from 'vitest';
-import { decodeFramedPop, isFramedPop } from '../../../packages/client/src/binary/framed-pop.ts';
+import { decodeFramedPop, isFramedPop } from '@queen-ts/client/internal';
 import { ackOf, start } from './over-http.ts';
 
 const POP = '/api/v1/pop/queue/q?consumerGroup=g&wait=false&batch=1000';
