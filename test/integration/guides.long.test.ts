@@ -1,4 +1,4 @@
-// Runs the examples of the README and of every guide, and compares the output that they show.
+// Runs the examples of the README, the guides and the reference, and compares the output that they show.
 
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,9 +15,16 @@ import {
 } from '../support/samples.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-const PAGES = globSync(['README.md', 'docs/guides/**/*.md', 'docs/reference/queue-options.md'], {
+/** The blocks of these pages are fragments, which do not run by themselves. */
+const FRAGMENTS = 'docs/reference/{binary-forms,cli,errors,input,sdk,wire-contract}.md';
+const PAGES = globSync(['README.md', 'docs/{guides,reference}/**/*.md'], {
   cwd: ROOT,
-}).toSorted();
+  exclude: [FRAGMENTS],
+})
+  .filter(
+    (page) => !page.includes('reference') || readFileSync(join(ROOT, page), 'utf8').includes('```'),
+  )
+  .toSorted();
 
 const postgres = usePostgres();
 const needsDatabase = (markdown: string) => markdown.includes('DATABASE_URL');

@@ -240,7 +240,7 @@ interface Schema {
 }
 
 it('every setting is one that the server or the command line documents', () => {
-  const pages = ['docs/reference/configuration.md', 'docs/cli.md'];
+  const pages = ['docs/reference/configuration.md', 'docs/reference/cli.md'];
   const documented = pages.map((page) => readFileSync(join(ROOT, page), 'utf8')).join();
   const texts = [
     read('compose', 'compose.yaml'),
