@@ -92,6 +92,12 @@ it('every page is linked from the nearest README.md above it', () => {
   expect(missing).toEqual([]);
 });
 
+it('the top-level pages and the guides have at most 32,000 words, as `wc -w` counts them', () => {
+  const pages = globSync(['docs/*.md', 'docs/guides/*.md'], { cwd: ROOT });
+  const words = pages.flatMap((page) => read(page).match(/\S+/g));
+  expect(words.length, 'Move exact rules to docs/reference').toBeLessThanOrEqual(32_000);
+});
+
 describe('the pages of the package', () => {
   const entries = ['README.md', 'LICENSE', ...JSON.parse(read('package.json')).files];
   const isListed = (path) => entries.some((entry) => `${path}/`.startsWith(`${entry}/`));

@@ -15,7 +15,7 @@ import { MemberCluster } from './harness/member-cluster.ts';
 import { SETUPS } from './proxies/setups.ts';
 import { startProxy } from './proxies/start-proxy.ts';
 
-const GUIDE = readFileSync(new URL('../../../docs/guides/browsers.md', import.meta.url), 'utf8');
+const GUIDE = readFileSync(new URL('../../../docs/reference/browsers.md', import.meta.url), 'utf8');
 const SCRIPT = /## Without the SDK.*?```js\n(.*?)```/s.exec(GUIDE)![1];
 const PROXIES = spawnSync('traefik', ['--help']).error ? ['nginx'] : ['nginx', 'traefik'];
 

@@ -1,4 +1,4 @@
-// Metrics of groups in pop mode (docs/guides/pop-mode.md). The state is read once for all families of a scrape.
+// Metrics of groups in pop mode (docs/reference/pop-mode.md). The state is read once for all families of a scrape.
 
 import { readPopGroups } from '@queen-ts/engine';
 import type { DistributionView, PopGroup } from '@queen-ts/engine';

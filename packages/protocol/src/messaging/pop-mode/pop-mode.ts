@@ -1,4 +1,4 @@
-// Pop mode: how a group of a queue consumes, and with which options (docs/guides/pop-mode.md). A group that was
+// Pop mode: how a group of a queue consumes, and with which options (docs/reference/pop-mode.md). A group that was
 // never told otherwise consumes in order.
 
 import type { QueueOptions } from '../queues/queue-options.ts';

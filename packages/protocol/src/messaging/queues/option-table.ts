@@ -179,7 +179,7 @@ export const QUEUE_OPTIONS = {
     type: 'label',
     default: '',
     section: 'labels',
-    text: 'Label for listings and for [pops across queues](../guides/consuming.md#choose-what-to-pop).',
+    text: 'Label for listings and for [pops across queues](consuming.md#choose-what-to-pop).',
   },
   task: {
     type: 'label',
@@ -191,7 +191,7 @@ export const QUEUE_OPTIONS = {
     ...COUNT,
     since: 'optInOptions',
     section: 'delivery',
-    text: 'Ordered groups: deliveries after which an unsettled message is [given up](../guides/retries-and-dead-letters.md#messages-that-crash-their-worker).',
+    text: 'Ordered groups: deliveries after which an unsettled message is [given up](dead-letters.md#messages-that-crash-their-worker).',
   },
   backoffMs: {
     type: 'integers',
@@ -236,7 +236,7 @@ export const QUEUE_OPTIONS = {
     type: 'queue',
     since: 'failureOptions',
     section: 'delivery',
-    text: 'The queue that gets a [notice](../guides/retries-and-dead-letters.md#get-a-notice-for-each-dead-letter) for each dead letter.',
+    text: 'The queue that gets a [notice](dead-letters.md#get-a-notice-for-each-dead-letter) for each dead letter.',
   },
   backoffJitterPercent: {
     type: 'integer',

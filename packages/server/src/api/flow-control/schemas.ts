@@ -1,4 +1,4 @@
-// Bodies and responses of the routes that pause and limit delivery (docs/guides/limits-and-pauses.md).
+// Bodies and responses of the routes that pause and limit delivery (docs/reference/limits-and-pauses.md).
 
 import { FLOW_LIMITS } from '@queen-ts/protocol/internal';
 import { z } from 'zod';

@@ -1,4 +1,4 @@
-// Bodies and responses of the routes of pools (docs/guides/pools.md). Bodies are strict, because a misspelt name would
+// Bodies and responses of the routes of pools (docs/reference/pools.md). Bodies are strict, because a misspelt name would
 // remove a limit.
 
 import { POOL_LIMITS } from '@queen-ts/protocol/internal';

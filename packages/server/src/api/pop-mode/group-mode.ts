@@ -1,4 +1,4 @@
-// How a group consumes a queue, what is in flight for it, and the keys of receipts (docs/guides/pop-mode.md).
+// How a group consumes a queue, what is in flight for it, and the keys of receipts (docs/reference/pop-mode.md).
 
 import { IN_FLIGHT_STATES, readGroupMode, readInFlight } from '@queen-ts/engine';
 import type { GroupMode, InFlightCounts, InFlightMessage } from '@queen-ts/engine';

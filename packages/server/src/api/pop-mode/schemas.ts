@@ -1,4 +1,4 @@
-// Bodies and responses of the routes of pop mode (docs/guides/pop-mode.md).
+// Bodies and responses of the routes of pop mode (docs/reference/pop-mode.md).
 
 import {
   BACKOFF_VALUES_MAX,

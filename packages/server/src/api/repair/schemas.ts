@@ -1,4 +1,4 @@
-// Bodies and responses of repair and purge (docs/guides/repair-and-purge.md). The bodies are strict, because
+// Bodies and responses of repair and purge (docs/reference/repair-and-purge.md). The bodies are strict, because
 // ignoring a misspelt `offset` or `dryRun` would destroy messages.
 
 import { FLOW_LIMITS, REPAIR_ACTIONS } from '@queen-ts/protocol/internal';
