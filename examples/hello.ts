@@ -3,12 +3,14 @@
 import { Queen } from 'queen-ts';
 
 const queen = new Queen('http://localhost:6632');
-const payments = () => queen.queue('payments');
+const reports = () => queen.queue('reports');
+await reports().config({ preset: 'jobs' }).create(); // retries a failing job for a day
 
-await payments().config({ preset: 'events' }).create(); // retries for a day, and keeps the order
-await payments().send({ amount: 99.5 }, { partition: 'customer-42', transactionId: 'p-9137' });
+// The jobs of one partition run in order, and partitions run in parallel.
+const job = await reports().submit({ pages: 4 }, { partition: 'customer-42' });
 
-const billing = payments().group('billing').concurrency(8).each();
-await billing.consume(async (message) => {
-  console.log(message.partition, message.data); // → customer-42 { amount: 99.5 }
-});
+const render = reports().group('render').concurrency(8).each();
+const worker = render.consume(async ({ partition }) => ({ url: `/${partition}/report.pdf` }));
+
+console.log(await job.result()); // → { url: '/customer-42/report.pdf' }
+await worker; // runs until Ctrl-C
