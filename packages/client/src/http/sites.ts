@@ -4,6 +4,7 @@
 import type { Settings } from '../core/options.ts';
 import { Nodes } from './nodes.ts';
 import type { Probes } from './probes.ts';
+import type { TransportResponse } from './transport.ts';
 import { callScope, ISOLATES_REQUESTS } from '../platform/isolation.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
 
@@ -15,6 +16,14 @@ const IDLE_MS = 1000;
 
 /** How long an idle client's request waits for a site that is silent. */
 const IDLE_LOOK_MS = 300;
+
+/** How long a node that was silent gets only short probes in workerd. A short probe cannot tell it from a slow node. */
+const SILENT_MS = 60_000;
+
+const SILENT_NODES_MAX = 256;
+
+/** When a probe of full length last found each URL silent. Clients share it, since a Worker may make one for each request. */
+const silentAtMs = new Map<string, number>();
 
 type OnMove = (nodes: Nodes, urls: readonly string[]) => void;
 
@@ -31,6 +40,8 @@ export class Sites {
   #look: Promise<void> | undefined;
   #lookScope = '';
   #hasLooked = false;
+  /** Whether the last look gave a node only a short probe. */
+  #wasShort = false;
   #usedAtMs = -Infinity;
   #idleLook: Promise<void> | undefined;
 
@@ -51,8 +62,7 @@ export class Sites {
     const wasIdle = timers.now() - this.#usedAtMs >= IDLE_MS;
     this.#usedAtMs = timers.now();
     // In workerd no probe can go on in the background, and each takes one of a request's few connections.
-    const waitMs = ISOLATES_REQUESTS ? IDLE_LOOK_MS : undefined;
-    const look = this.look(wasIdle ? 0 : healthRetryAfterMillis, waitMs);
+    const look = this.look(wasIdle ? 0 : healthRetryAfterMillis, ISOLATES_REQUESTS);
     if (!this.#hasLooked || ISOLATES_REQUESTS) return look;
     if (wasIdle) {
       this.#idleLook = new Promise<void>((resolve) => {
@@ -64,13 +74,15 @@ export class Sites {
   }
 
   /** Asks both sites for their role, unless that was done in the last `ageMs`. Never rejects. */
-  look(ageMs: number, waitMs?: number): Promise<void> | undefined {
+  look(ageMs: number, mayBeShort = false): Promise<void> | undefined {
     const { timers } = this.#settings;
     if (this.#lookScope !== callScope()) this.#look = undefined;
-    if (this.#look !== undefined || timers.now() - this.#lookedAtMs < ageMs) return this.#look;
+    const isRecent = timers.now() - this.#lookedAtMs < ageMs && (mayBeShort || !this.#wasShort);
+    if (this.#look !== undefined || isRecent) return this.#look;
+    this.#wasShort = false;
     // One response speaks for its site, so a silent node holds nothing up. Its late response still counts.
     const asked = this.#sites.map((site) =>
-      Promise.any(site.urls.map((url) => this.#ask(site, url, waitMs))),
+      Promise.any(site.urls.map((url) => this.#ask(site, url, mayBeShort))),
     );
     this.#lookScope = callScope();
     this.#look = Promise.allSettled(asked).then(() => {
@@ -79,12 +91,27 @@ export class Sites {
     return this.#look;
   }
 
+  async #probe(url: string, mayBeShort: boolean): Promise<TransportResponse | undefined> {
+    if (!ISOLATES_REQUESTS) return this.#probes.request(url);
+    const { timers } = this.#settings;
+    const startMs = timers.now();
+    const isShort = mayBeShort && startMs - (silentAtMs.get(url) ?? -Infinity) < SILENT_MS;
+    this.#wasShort ||= isShort;
+    const response = await this.#probes.request(url, isShort ? IDLE_LOOK_MS : undefined);
+    if (response !== undefined) silentAtMs.delete(url);
+    else if (!isShort && timers.now() - startMs > IDLE_LOOK_MS) {
+      if (silentAtMs.size >= SILENT_NODES_MAX) silentAtMs.clear();
+      silentAtMs.set(url, timers.now());
+    }
+    return response;
+  }
+
   async #ask(
     { urls, nodes }: { readonly urls: readonly string[]; readonly nodes: Nodes },
     url: string,
-    waitMs: number | undefined,
+    mayBeShort: boolean,
   ): Promise<void> {
-    const response = await this.#probes.request(url, waitMs);
+    const response = await this.#probe(url, mayBeShort);
     const { raft } = JSON.parse(response?.text ?? '') as {
       raft: { link?: { role: string; generation: number } };
     };

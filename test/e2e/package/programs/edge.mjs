@@ -27,13 +27,18 @@ const CALLS = {
   async standby() {
     const waits = [];
     const standbyUrls = [1, 2, 3].map((it) => `http://silent-${it}.localhost`);
-    const own = new Queen({
-      url: 'http://a.localhost',
-      standbyUrls,
-      connectTimeoutMillis: 600_000,
-      fetch: (url, init) =>
-        url.includes('silent') ? new Promise(() => waits.push(init.signal)) : fetch(url, init),
-    });
+    const connect = (connectTimeoutMillis) =>
+      new Queen({
+        url: 'http://a.localhost',
+        standbyUrls,
+        connectTimeoutMillis,
+        fetch: (url, init) =>
+          url.includes('silent') ? new Promise(() => waits.push(init.signal)) : fetch(url, init),
+      });
+    // One probe of full length shows that a node is silent.
+    await connect(2000).kv.get('standby', 'w');
+    waits.length = 0;
+    const own = connect(600_000);
     await Promise.all(['x', 'y', 'z'].map((it) => own.kv.get('standby', it)));
     return waits.map(({ aborted }) => aborted);
   },
