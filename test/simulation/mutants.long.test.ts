@@ -11,6 +11,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'ack-before-fsync': [20291, 'I1 nothing acknowledged is lost'],
   'answer-by-index': [20288, 'I14 answers match what was committed'],
   'apply-out-of-order': [20291, 'nodes stop for a reason'],
+  'backdate-assignment': [20286, 'has moved since'],
   'checkpoint-newer-than-log': [20301, 'I9 replicas are identical'],
   'commit-aborted-transaction': [20295, 'aborted transaction'],
   'commit-old-term': [20296, 'leader completeness'],

@@ -5,6 +5,7 @@ import { Engine } from '@queen-ts/engine';
 import { PlanContext } from '@queen-ts/engine/testing';
 import type { Effect } from '@queen-ts/protocol';
 import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
+import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
 
@@ -13,6 +14,22 @@ function dropEffects(isDropped: (effect: Effect) => boolean): () => void {
   return replaceMethod(PlanContext.prototype, 'emit', (emit) => {
     return function (this: PlanContext, effect): void {
       if (!isDropped(effect)) emit.call(this, effect);
+    };
+  });
+}
+
+/** The leader stores other rows for the members of the consumer protocol. */
+function changeOwnership(change: (row: KafkaOwnershipRow) => KafkaOwnershipRow): () => void {
+  return replaceMethod(PlanContext.prototype, 'emit', (emit) => {
+    return function (this: PlanContext, effect): void {
+      if (effect.kind !== 'kafkaGroupPut' || !Buffer.from(effect.key).includes('\0o\0'))
+        return emit.call(this, effect);
+      const writer = new ByteWriter();
+      KAFKA_ROWS.write(
+        writer,
+        change(KAFKA_ROWS.read(new ByteReader(effect.value)) as KafkaOwnershipRow),
+      );
+      emit.call(this, { ...effect, value: writer.written() });
     };
   });
 }
@@ -47,17 +64,13 @@ export const KAFKA_MUTANTS: readonly Mutant[] = [
   {
     name: 'grant-held-partition',
     what: 'a member of the consumer protocol gets a partition that another has not given up',
+    install: () => changeOwnership((row) => ({ ...row, holders: [] })),
+  },
+  {
+    name: 'backdate-assignment',
+    what: 'a partition that a member has kept counts as held since the first epoch',
     install: () =>
-      replaceMethod(PlanContext.prototype, 'emit', (emit) => {
-        return function (this: PlanContext, effect): void {
-          if (effect.kind !== 'kafkaGroupPut' || !Buffer.from(effect.key).includes('\0o\0'))
-            return emit.call(this, effect);
-          const row = { ...KAFKA_ROWS.read(new ByteReader(effect.value)), holders: [] };
-          const writer = new ByteWriter();
-          KAFKA_ROWS.write(writer, row);
-          emit.call(this, { ...effect, value: writer.written() });
-        };
-      }),
+      changeOwnership((row) => ({ ...row, kept: row.kept?.map((it) => ({ ...it, epoch: 1 })) })),
   },
   {
     name: 'accept-overtaken-heartbeat',

@@ -1,5 +1,6 @@
 // A member of the consumer protocol. It sends heartbeats and commits what it owns. Until it is stopped it also leaves,
 // stalls beyond the rebalance timeout before a commit, and abandons connections whose heartbeats arrive late.
+// Every other commit has one of its earlier epochs, like one that crossed a heartbeat.
 
 import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
 import { TOPIC } from './connection.ts';
@@ -13,7 +14,13 @@ const LEASE_US = 500 * REBALANCE_TIMEOUT_MS;
 /** By lane, the member that was told in the highest epoch that it owns the lane. */
 export type Owners = Map<
   number,
-  { readonly memberId: string; readonly epoch: number; readonly isReading: () => boolean }
+  {
+    readonly memberId: string;
+    readonly epoch: number;
+    /** The highest epoch in which another member was told so; 0 if none was. */
+    readonly formerEpoch: number;
+    readonly isReading: () => boolean;
+  }
 >;
 
 type Take = (outcome: KafkaGroupOutcome | undefined) => void;
@@ -24,6 +31,9 @@ export class Consumer {
   readonly #owners: Owners;
   readonly #name: { readonly memberId: string; readonly instanceId: undefined };
   #epoch = 0;
+  /** The last few, oldest first. */
+  #earlierEpochs: readonly number[] = [];
+  #commitCount = 0;
   #owned: NonNullable<KafkaGroupOutcome['assignment']> = [];
   /** Until then, no timeout can have removed it. A later leader may move the log's time ahead. */
   #lease = { endUs: 0, term: 0 };
@@ -92,6 +102,8 @@ export class Consumer {
       if (outcome === undefined || outcome.error === 'COORDINATOR_LOAD_IN_PROGRESS') return;
       const { generation, assignment = this.#owned } = outcome;
       const reported = this.lanes.join();
+      if (this.#epoch > 0 && generation !== this.#epoch)
+        this.#earlierEpochs = [...this.#earlierEpochs.slice(-3), this.#epoch];
       // The epoch is 0 after a leave or an error.
       [this.#epoch, this.#owned] = [generation, generation === 0 ? [] : assignment];
       // In these cases the coordinator waits for nothing, so no rebalance timeout is running.
@@ -122,7 +134,7 @@ export class Consumer {
       observer.newestTerm === this.#lease.term;
     const known = this.#owners.get(lane);
     if (known === undefined || known.epoch < epoch)
-      this.#owners.set(lane, { memberId, epoch, isReading });
+      this.#owners.set(lane, { memberId, epoch, formerEpoch: this.#otherEpoch(lane), isReading });
     if (known === undefined || known.memberId === memberId) return;
     if (known.epoch === epoch)
       this.#violate(`${known.memberId} and ${memberId} own lane ${lane} in epoch ${epoch}`);
@@ -130,17 +142,33 @@ export class Consumer {
       this.#violate(`${memberId} gets lane ${lane} while ${known.memberId} still reads it`);
   }
 
+  /** The highest epoch in which another member is known to have owned the lane. */
+  #otherEpoch(lane: number): number {
+    const known = this.#owners.get(lane);
+    return (known?.memberId === this.#name.memberId ? known.formerEpoch : known?.epoch) ?? 0;
+  }
+
   #commit(): void {
     const lane = this.lanes.at(-1);
     if (lane === undefined) return this.start();
     const { memberId } = this.#owners.get(lane)!;
+    const earlier = this.#earlierEpochs.filter((it) => it < this.#epoch);
+    const turn = (this.#commitCount += 1);
+    const generation =
+      (turn % 2 === 0 ? earlier[(turn / 2) % earlier.length] : undefined) ?? this.#epoch;
+    const hasMoved = generation < Math.min(this.#epoch, this.#otherEpoch(lane));
     const commits = [{ topic: TOPIC, lane, offset: this.#epoch, leaderEpoch: -1, metadata: '' }];
     this.#submit(
-      { op: 'commit', ...this.#name, generation: this.#epoch, retentionMs: -1, commits },
+      { op: 'commit', ...this.#name, generation, retentionMs: -1, commits },
       (outcome) => {
         this.start();
-        if (outcome?.error === 'NONE' && memberId !== this.#name.memberId)
+        if (outcome?.error !== 'NONE') return;
+        if (memberId !== this.#name.memberId)
           this.#violate(`${this.#name.memberId} commits lane ${lane}, which ${memberId} owns`);
+        else if (hasMoved)
+          this.#violate(
+            `${memberId} commits lane ${lane} in epoch ${generation}, and it has moved since`,
+          );
       },
     );
   }
