@@ -2,9 +2,10 @@
 replicas: 3
 
 # A change of `replicas` adds or removes the members, and a pod that has lost its volume replaces itself.
-# Delete the claims of removed pods before you scale up again.
 autoMembership:
   enabled: false
+  # When one member grows to three, the second votes only once the third has arrived. Two voters stop if either does.
+  waitForThird: false
   # With JWT: Secret whose key `token` is an admin token, for the job that removes members. Rollbacks use it too.
   existingSecret: ''
 

@@ -15,15 +15,42 @@ async function settle(release: Release, values: string): Promise<void> {
   await release.rolledOut();
 }
 
-/** From five members to three. */
+/** From five members to three and back, with the claims kept. In between, the two pods appear without a Helm upgrade. */
 export async function rollBackGrowth(release: Release): Promise<void> {
   await settle(release, 'autoMembership.enabled=true');
   const pods = await release.podIds();
   await settle(release, 'replicas=5');
   await release.verify();
   await helm('rollback', release.name);
+  await release.rolledOut();
+  await release.verify();
+  await startLatePods(release);
+  await release.upgrade('replicas=5', '--force-conflicts');
+  await release.rolledOut();
+  await release.verify();
+  await helm('rollback', release.name);
   await release.deleteClaims(3, 4);
   assert.deepEqual(await release.podIds(), pods, 'the rollback restarted a pod');
+}
+
+/** As if the scale-down came late: pod 3 starts with its data and pod 4 without, after the job has ended. */
+async function startLatePods(release: Release): Promise<void> {
+  const { name } = release;
+  const { data } = await get('configmap', `${name}-peers`);
+  const scale = async (replicas: number, peers: string): Promise<void> => {
+    const patch = (kind: string, object: string, fields: object) =>
+      kubectl('patch', kind, object, '-p', JSON.stringify(fields));
+    await patch('configmap', `${name}-peers`, { data: { peers } });
+    await patch('statefulset', name, { spec: { replicas } });
+  };
+  const hosts = [3, 4].map((it) => `${name}-${it}.${name}-members`);
+  await release.deleteClaims(4);
+  await scale(5, [data.peers, ...hosts.map((it, i) => `${i + 4}=${it}:7400/${it}:6632`)].join());
+  for (const pod of [`${name}-3`, `${name}-4`])
+    await until(`${pod} to wait`, async () => /planned size/.test(await kubectl('logs', pod)));
+  assert.equal((await release.membership()).members.length, 3);
+  await scale(3, data.peers);
+  await release.rolledOut();
 }
 
 /** The rollout must stop at the first pod. */

@@ -58,6 +58,10 @@ helm.sh/chart: {{ include "queen-ts.labelValue" (printf "%s-%s" .Chart.Name .Cha
 {{- if (.Values.autoMembership).enabled }}
 - name: QUEEN_RAFT_AUTO_JOIN
   value: 'true'
+{{- if .Values.autoMembership.waitForThird }}
+- name: QUEEN_RAFT_WAIT_FOR_THIRD
+  value: 'true'
+{{- end }}
 {{- end }}
 {{- if (.Values.kafka).enabled }}
 {{- $own := printf "$(POD_NAME).%s-members.%s.svc:9092" (include "queen-ts.name" .) .Release.Namespace }}

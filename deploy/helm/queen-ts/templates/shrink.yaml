@@ -2,12 +2,14 @@
 {{- if and (not (.Values.maintenance).enabled) (lookup "v1" "Secret" .Release.Namespace "") }}
 {{- $name := include "queen-ts.name" . }}
 {{- $peers := ((lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-peers" $name)).data).peers | default "" }}
-{{- $shrinks := and (.Values.autoMembership).enabled (gt (len (splitList "," $peers)) (int .Values.replicas)) }}
+{{- $count := len (splitList "," $peers) }}
+{{- $resizes := and (.Values.autoMembership).enabled $peers (ne $count (int .Values.replicas)) }}
+{{- $shrinks := and $resizes (gt $count (int .Values.replicas)) }}
 {{- if and $shrinks (.Values.jwt).enabled (not .Values.autoMembership.existingSecret) }}
 {{- fail "with jwt.enabled, autoMembership.existingSecret must name a secret whose key `token` is an admin token" }}
 {{- end }}
 {{- $tls := (.Values.tls).existingSecret }}
-# Removes members before their pods go. If it refuses, the upgrade or rollback stops, and the job's log says why.
+# Sets the planned size, and removes members before their pods go. If it refuses, the upgrade or rollback stops, and the job's log says why.
 # A rollback runs the hooks that were stored with its target, so every revision has this one.
 apiVersion: batch/v1
 kind: Job
@@ -15,7 +17,7 @@ metadata:
   name: {{ $name }}-shrink
   labels: {{- include "queen-ts.toolLabels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-rollback{{ if $shrinks }},pre-upgrade{{ end }}
+    helm.sh/hook: pre-rollback{{ if $resizes }},pre-upgrade{{ end }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
@@ -33,10 +35,14 @@ spec:
             - sh
             - -ec
             - |
-              # A rollback that removes no pod must also work while the cluster is down.
-              [ "$(echo "$PEERS" | tr , ' ' | wc -w)" -gt {{ int .Values.replicas }} ] || exit 0
+              old=$(echo "$PEERS" | tr , ' ' | wc -w) new={{ int .Values.replicas }}
+              [ "$old" -gt 0 ] && [ "$old" -ne "$new" ] || exit 0
               [ ! -s /etc/queen-ts/tls/ca.crt ] || export QUEEN_CA=/etc/queen-ts/tls/ca.crt
-              exec queen-ts cluster shrink {{ int .Values.replicas }} --yes
+              # Pods above the planned size do not join. A rollback that removes no pod must also work while the cluster is down.
+              plan() { queen-ts kv put queen-cluster size "$1" --ttl 1h || echo 'The planned size was not set.'; }
+              plan "$new"
+              [ "$old" -gt "$new" ] || exit 0
+              queen-ts cluster shrink "$new" --yes || { plan "$old"; exit 1; }
           env:
             - name: PEERS
               valueFrom:

@@ -3,6 +3,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
+import type { KvOp, Outcome } from '@queen-ts/protocol';
 import { votersOf } from '@queen-ts/raft';
 import type { MembershipChange, MembershipResult, NodeId, TransferResult } from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
@@ -13,6 +14,7 @@ import type {
   CallTransport,
   MembersCall,
   PeerCall,
+  SubmitCall,
   TransferCall,
 } from '../transport/calls/peer-calls.ts';
 import type { Transport } from '../transport/transport.ts';
@@ -95,6 +97,12 @@ export class ClusterAdmin {
     return this.#withVersions(
       await this.#askLeader({ kind: CALL.NODE_VIEW, body: {}, deadlineUs }),
     );
+  }
+
+  /** Reads KV rows of the default tenant on another node, which must lead. A node that is no member can do this too. */
+  readKvAt(leaderId: NodeId, ops: readonly KvOp[], deadlineUs: number): Promise<Outcome> {
+    const body: SubmitCall = { command: { kind: 'kvRead', ops }, requestId: undefined };
+    return this.#askLeader({ kind: CALL.SUBMIT, body, deadlineUs }, leaderId);
   }
 
   /** Makes one membership change through the leader, which a node that is no member must name; see {@link changeHere}. */

@@ -95,6 +95,11 @@ describe('the start is refused', () => {
     ],
     ['peers of a lone node', { QUEEN_RAFT_PEERS: PEERS }, /set QUEEN_RAFT_REPLICATOR=raft/],
     ['a lone node that joins', { QUEEN_RAFT_JOIN: 'on' }, /set QUEEN_RAFT_REPLICATOR=raft/],
+    [
+      'a wait without automatic joins',
+      { ...MEMBER, QUEEN_RAFT_WAIT_FOR_THIRD: 'on' },
+      /set QUEEN_RAFT_AUTO_JOIN=true/,
+    ],
   ])('for %s', (_name, environment, expected) => {
     expect(refusal(environment)).toMatch(expected);
   });

@@ -29,6 +29,8 @@ export interface ClusterSettings {
   readonly isJoining: boolean;
   /** Whether the node asks to become a voter when it starts. */
   readonly autoJoins?: true;
+  /** Whether the second of three or more nodes asks for that only once a third is a member. */
+  readonly waitsForThird?: true;
 }
 
 const NODE_ID_MAX = 2 ** 31 - 1;
@@ -44,6 +46,12 @@ const REPLICATORS: ReadonlyMap<string, 'local' | 'raft'> = new Map([
 export function readCluster(environment: Environment, nodeId: number): ClusterSettings | undefined {
   const replicator = readChoice(environment, 'QUEEN_RAFT_REPLICATOR', REPLICATORS, 'local');
   const autoJoins = readBoolean(environment, 'QUEEN_RAFT_AUTO_JOIN', false);
+  const waitsForThird = readBoolean(environment, 'QUEEN_RAFT_WAIT_FOR_THIRD', false);
+  if (waitsForThird && !autoJoins) {
+    throw new ConfigError(
+      'QUEEN_RAFT_WAIT_FOR_THIRD applies only to automatic joins: set QUEEN_RAFT_AUTO_JOIN=true, or unset it',
+    );
+  }
   const isJoining = readBoolean(environment, 'QUEEN_RAFT_JOIN', false);
   if (replicator === 'local') {
     const set = WITH_REPLICATOR_ONLY.find((name) => readText(environment, name) !== undefined);
@@ -75,7 +83,15 @@ export function readCluster(environment: Environment, nodeId: number): ClusterSe
       'QUEEN_RAFT_JOIN is set, but QUEEN_RAFT_PEERS lists no other member to join',
     );
   }
-  return { peers, self, listen, token, isJoining, ...(autoJoins && { autoJoins }) };
+  return {
+    peers,
+    self,
+    listen,
+    token,
+    isJoining,
+    ...(autoJoins && { autoJoins }),
+    ...(waitsForThird && { waitsForThird }),
+  };
 }
 
 /** Reads the hold on the cluster version, which applies to a single node too. Throws ConfigError. */

@@ -51,5 +51,6 @@ export function fakeAdmin(): { -readonly [K in keyof ClusterAdmin]: ClusterAdmin
     changeHere: () => Promise.resolve({ ok: true, index: 13, term: 3 }),
     transfer: () => Promise.resolve({ ok: true }),
     successor: () => 0,
+    readKvAt: () => Promise.reject(new Error('the fake has no other node')),
   };
 }

@@ -1,5 +1,6 @@
 // With QUEEN_RAFT_AUTO_JOIN, a node that starts asks the leader to make it a voter. It stops asking once it is one, or
 // someone removes it, and a restart does not undo a removal.
+// While a planned size is set, it overrides both: nodes above it stay out, and removed ones within it return.
 // The leader refuses every step after which the live voters would be no majority.
 
 import type { Clock } from '@queen-ts/base';
@@ -9,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { ClusterSettings } from '../../config/cluster-settings.ts';
 import { refusalOf } from './changer.ts';
+import { plannedSize, SIZE_ROW } from './planned-size.ts';
 
 const RETRY_MS = 500;
 const VIEW_US = 1_000_000;
@@ -27,11 +29,17 @@ interface Progress {
   /** This node was admitted with its present disk by this index. From there on, a membership without it means its removal. */
   admittedIndex: number | undefined;
   hasReadOwnLog: boolean;
+  /** Whether the node has been a member, or has asked to be one, since it started. */
+  hasTakenPart: boolean;
 }
 
 /** Resolves when the node votes or was removed, or `signal` has aborted. Never rejects. */
 export async function autoJoin(parts: JoinParts, signal: AbortSignal): Promise<void> {
-  const progress: Progress = { admittedIndex: undefined, hasReadOwnLog: false };
+  const progress: Progress = {
+    admittedIndex: undefined,
+    hasReadOwnLog: false,
+    hasTakenPart: false,
+  };
   for (let told = ''; ;) {
     await pause(RETRY_MS, undefined, { ref: false });
     if (signal.aborted || parts.member.local.isMirror === true) return;
@@ -56,12 +64,18 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
   const change = nextChange(leader, parts.cluster);
   const { membershipIndex, commitIndex } = leader;
   const isCommitted = membershipIndex <= commitIndex;
+  if (change?.kind !== 'addLearner') progress.hasTakenPart = true;
   if (change === undefined) {
     // The leader may not have noticed yet that this node has lost its data.
     const { clusterId, isIdentityRefused } = admin.view();
     const isSettled = clusterId !== '' && !isIdentityRefused && isCommitted;
     return isSettled ? undefined : 'waiting for the leader';
   }
+  // Read after the view: whoever lowers the size later than this finds the learner among the members, and removes it.
+  const size = await plannedSize(admin, leader, clock.monotonicUs() + CHANGE_US);
+  if (size !== undefined && change.id > size)
+    return `waiting, because the planned size of the cluster is ${size}: to join now, run \`queen-ts kv delete ${SIZE_ROW.ns} ${SIZE_ROW.key}\``;
+  if (size !== undefined && !progress.hasTakenPart) progress.admittedIndex = undefined;
   // A node that was removed is about to be stopped. As a voter, it could take the majority with it.
   if (change.kind === 'addLearner' && progress.admittedIndex !== undefined) {
     if (!isCommitted || commitIndex < progress.admittedIndex) return 'waiting for the leader';
@@ -73,7 +87,8 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
   if (change.kind === 'remove') progress.admittedIndex = undefined;
   if (change.kind === 'promote' && isCommitted) progress.admittedIndex = membershipIndex;
   if (change.kind === 'promote' && wouldBeOneOfTwo(leader, parts.cluster))
-    return 'waiting for a third member, because two voters would stop if either of them did';
+    return 'waiting for a third member, because two voters would stop if either of them did: start it, or unset QUEEN_RAFT_WAIT_FOR_THIRD';
+  progress.hasTakenPart = true;
   const result = await admin.change(
     change,
     clock.monotonicUs() + CHANGE_US,
@@ -87,8 +102,11 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
 }
 
 /** Whether a cluster of one grows to three or more, and no third node has arrived. Such a growth may yet be rolled back. */
-function wouldBeOneOfTwo({ members }: NodeView, { peers }: ClusterSettings): boolean {
-  return members.length === 2 && peers.length > 2;
+function wouldBeOneOfTwo(
+  { members }: NodeView,
+  { peers, waitsForThird }: ClusterSettings,
+): boolean {
+  return waitsForThird === true && members.length === 2 && peers.length > 2;
 }
 
 /** Only members get the log. */
