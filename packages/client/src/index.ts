@@ -66,7 +66,8 @@ export type { FanOutOptions, FanOutStart, SubmitFanOutOptions } from './features
 export type { JobState, JobStatus } from './features/jobs/status.ts';
 export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
 export type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';
-export type { SubmitOptions } from './features/jobs/submit.ts';
+export type { Child, ChildError, StepEnd, WaitForOptions } from './features/jobs/step.ts';
+export type { SubmitOptions } from './features/jobs/encode.ts';
 export type { Kv } from './features/kv/kv.ts';
 export type {
   KvCondition,

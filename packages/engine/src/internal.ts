@@ -100,13 +100,14 @@ export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries/rea
 export { mustSealCommand, peerCipher } from './features/jobs/records/secret-commands.ts';
 export { openSecretBytes, openJobError } from './features/jobs/records/secrets.ts';
 export {
-  readDependencies,
   readJob,
   readJobCounts,
   readJobsById,
   readJobTotals,
 } from './features/jobs/queries/read.ts';
 export { readMissedTime } from './legacy/job-kv-view/index.ts';
+export { readDependencies } from './features/jobs/queries/results.ts';
+export type { AwaitedJob } from './features/jobs/queries/results.ts';
 export { readJobPage } from './features/jobs/queries/list.ts';
 export { readBudgetHolders, readBudgetUsage } from './features/quotas/budget-queries.ts';
 export { RESULT_ROW_BYTES } from './state/view.ts';

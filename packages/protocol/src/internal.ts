@@ -178,7 +178,13 @@ export { joinPushOutcomesInSteps } from './messaging/push/push-parts.ts';
 export { queueOfItems } from './messaging/push/response.ts';
 export { openPayload, StoredMessages, storedMessageAt } from './block/stored-message.ts';
 export { refuseTooManyValues } from './json/document.ts';
-export type { JobItem, JobsCommand, JobsOutcome } from './features/jobs/feature.ts';
+export type {
+  JobHolder,
+  JobItem,
+  JobStep,
+  JobsCommand,
+  JobsOutcome,
+} from './features/jobs/feature.ts';
 export {
   mintedJobId,
   JOBS_NAMESPACE,
@@ -194,10 +200,10 @@ export { parseJobValue } from './features/jobs/kv-value.ts';
 export type { JobState, JobReport } from './features/jobs/convention.ts';
 export type { SealedPayload } from './block/stored-message.ts';
 export { JOBS_RIDER } from './features/jobs/rider.ts';
-export { parseJobs } from './features/jobs/request.ts';
+export { parseJobs, parseStep } from './features/jobs/request.ts';
 export { parseReport } from './features/jobs/report.ts';
 export { isSameBlock } from './block/span-reader.ts';
-export { isMarked } from './features/jobs/marks.ts';
+export { isMarked, stepAt } from './features/jobs/marks.ts';
 export { POOL_LIMITS } from './features/pools/feature.ts';
 export type {
   KeyOverride,
@@ -208,3 +214,4 @@ export type {
   SlotHolder,
 } from './features/pools/feature.ts';
 export { KeyPattern, partitionsOfKey, patternProblem } from './features/pools/pattern.ts';
+export { SUSPENDED_US } from './entry/effects.ts';

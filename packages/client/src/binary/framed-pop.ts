@@ -48,9 +48,14 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
   source.skip(MAGIC.length);
   const version = source.u8();
   if (version > 1) throw new RangeError(`unknown version ${version}`);
-  const { jobRuns = [], ...side } = (
-    version === 0 ? {} : JSON.parse(source.text(source.u32()))
-  ) as { jobRuns?: [first: number, count: number][] };
+  const {
+    jobRuns = [],
+    jobSteps = [],
+    ...side
+  } = (version === 0 ? {} : JSON.parse(source.text(source.u32()))) as {
+    jobRuns?: [first: number, count: number][];
+    jobSteps?: [position: number, step: number][];
+  };
   source.skip(source.u16());
   const shared = {
     id: '',
@@ -78,6 +83,7 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
   for (const [first, count] of jobRuns)
     for (const message of reading.messages.slice(first, first + count))
       message.jobId = message.transactionId.split(':', 2)[1]!;
+  for (const [position, step] of jobSteps) reading.messages[position]!.jobStep = step;
   return { ...side, messages: reading.messages };
 }
 

@@ -14,6 +14,8 @@ export interface ClaimHolder {
   /** An automatic ack has begun; each call is followed by one of {@link closeAck}. */
   openAck(): void;
   closeAck(): void;
+  /** Resolves when the automatic acks so far have their results. */
+  whenAcked(): Promise<void>;
 }
 
 /** The claims that share a lease id, or in pop mode the one claim of a receipt. */

@@ -2,11 +2,19 @@
 
 import { QueenError } from '../errors.ts';
 import type { Timers } from '../platform/time.ts';
+import { NonRetryableError } from './failure.ts';
 import type { JobContext } from './handler.ts';
 
-const NO_RESULTS: readonly unknown[] = Object.freeze([]);
+const NONE: readonly never[] = Object.freeze([]);
 
 function ignore(): void {}
+
+/** Always throws, because the message is no job. */
+export function refuseStep(): never {
+  throw new NonRetryableError(
+    'waitFor() needs a job of this group: send it with submit(), and consume it with each()',
+  );
+}
 
 /** Who runs the handler. */
 export interface ContextOwner {
@@ -16,9 +24,13 @@ export interface ContextOwner {
 
 /** Most handlers never ask for the signal, so it is created on demand. */
 export class Context implements JobContext {
-  /** The attempt at a job replaces these two. */
+  /** The attempt at a job replaces these. */
   progress: JobContext['progress'] = ignore;
-  results = NO_RESULTS;
+  waitFor: JobContext['waitFor'] = refuseStep;
+  results: JobContext['results'] = NONE;
+  errors: JobContext['errors'] = NONE;
+  step = 0;
+  state: unknown;
   readonly #owner: ContextOwner | undefined;
   #controller: AbortController | undefined;
 

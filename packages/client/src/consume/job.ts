@@ -3,7 +3,7 @@
 
 import { isError, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
-import { Attempt, CANCELLED } from '../features/jobs/attempt.ts';
+import { Attempt, CANCELLED, SUSPENDED } from '../features/jobs/attempt.ts';
 import type { AttemptHost, Cancellations } from '../features/jobs/attempt.ts';
 import { namedJobOf } from '../features/jobs/own-acks.ts';
 import { invalidPayload } from '../input/schema.ts';
@@ -81,6 +81,7 @@ export class Job implements ClaimHolder, ContextOwner {
   #running: Message | undefined;
   /** Acks without a result, plus one until the job ends. */
   #openCount = 1;
+  #onAcked: (() => void) | undefined;
 
   constructor(host: JobHost, claims: readonly Claim[], times: Times) {
     const { messages } = claims[0]!;
@@ -136,8 +137,13 @@ export class Job implements ClaimHolder, ContextOwner {
     this.#openCount += 1;
   }
 
+  async whenAcked(): Promise<void> {
+    if (this.#openCount > 1) await new Promise<void>((resolve) => (this.#onAcked = resolve));
+  }
+
   closeAck(): void {
     this.#openCount -= 1;
+    if (this.#openCount === 1) this.#onAcked?.();
     if (this.#openCount > 0) return;
     const claim = this.#unfinished;
     this.#unfinished = undefined;
@@ -261,6 +267,7 @@ export class Job implements ClaimHolder, ContextOwner {
         ? this.#callHandler(input)
         : this.#attempt(attempt, input));
       if (attempt !== undefined) this.#context = new Context(this);
+      if (result === SUSPENDED) return undefined;
       if (result === CANCELLED) {
         this.#skip(spans[0]!);
         return undefined;

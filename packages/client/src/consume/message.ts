@@ -8,6 +8,8 @@ export interface Message<T = unknown> {
   originalTransactionId?: string;
   /** Only if the message is a job for this group. The broker sets it, and no producer can. */
   jobId?: string;
+  /** Only for a job whose children have ended: the step to run, from 1. */
+  jobStep?: number;
   traceId: string | null;
   data: T;
   /** Absent when the message has none. */

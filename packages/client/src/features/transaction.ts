@@ -26,8 +26,8 @@ import type { Item } from '../produce/items.ts';
 import type { PushItem, SendOptions } from '../produce/push-types.ts';
 import { fillTimer, readSend } from '../produce/send.ts';
 import type { Submitted } from './jobs/jobs.ts';
-import { encodeJob } from './jobs/submit.ts';
-import type { SubmitOptions } from './jobs/submit.ts';
+import { encodeJob } from './jobs/encode.ts';
+import type { SubmitOptions } from './jobs/encode.ts';
 import { encodeOperation, KvOperations } from './kv/operations.ts';
 import type { KvKey } from './kv/operations.ts';
 import { kvSteps } from './kv/steps.ts';
@@ -138,6 +138,7 @@ export class Transaction {
   #jobClaims: Claims | undefined;
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
+  #hasFollowUp = false;
   readonly #riders = new Map<RiderName | 'jobs', string[]>();
   readonly #validations: (() => Promise<void> | undefined)[] = [];
   readonly #guarded: Tenure[] = [];
@@ -197,6 +198,7 @@ export class Transaction {
       submit: (data, { group, ...rest } = {}) => {
         const payload = encodePayload(data);
         const context = this.#parts.connection.telemetry?.activeHeaders();
+        this.#hasFollowUp ||= rest.followUp === true;
         this.#addText('jobs', encodeJob({ queue, partition, group }, payload, rest, context));
         if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, [payload]));
         return this;
@@ -318,6 +320,7 @@ export class Transaction {
     }
     if (this.#riders.has('jobs') || this.#acks.some((item) => item.jobMembers !== undefined))
       await this.#parts.consumers.jobRoutes.checkSupport();
+    if (this.#hasFollowUp) await this.#parts.consumers.jobRoutes.require('pipelines', 'followUp');
     if (this.#jobAcks.length > 0)
       await markFinal(this.#parts.connection.http, this.#jobAcks.splice(0));
     for (let resends = 0; ; resends += 1) {

@@ -3,8 +3,8 @@
 import { Telemetry, withTraceContext } from '../core/telemetry.ts';
 import type { OpenTelemetryApi } from '../core/telemetry.ts';
 import { invalidArgument, QueenError } from '../errors.ts';
-import { encodeJob } from '../features/jobs/submit.ts';
-import type { SubmitOptions } from '../features/jobs/submit.ts';
+import { encodeJob } from '../features/jobs/encode.ts';
+import type { SubmitOptions } from '../features/jobs/encode.ts';
 import { durationMs, knownKeys, nonEmpty } from '../input/arguments.ts';
 import { readPriority } from '../input/priority.ts';
 import { mintJobId } from '../platform/ids.ts';
@@ -58,7 +58,10 @@ export type OutboxSendOptions = Pick<
 >;
 
 /** `key` and `transactionId` are missing, because with them the broker might choose another job than the id names. */
-export interface OutboxSubmitOptions extends Omit<SubmitOptions, 'key' | 'transactionId'> {
+export interface OutboxSubmitOptions extends Omit<
+  SubmitOptions,
+  'key' | 'followUp' | 'transactionId'
+> {
   /** The group whose workers run the job, if several read the queue. */
   readonly group?: string | undefined;
 }

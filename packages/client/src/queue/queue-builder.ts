@@ -31,7 +31,7 @@ import { sendFanOut, submitFanOut } from '../features/fan-out/send.ts';
 import type { FanOutOptions, FanOutStart, SubmitFanOutOptions } from '../features/fan-out/send.ts';
 import { JobHandle } from '../features/jobs/handle.ts';
 import { submitJob } from '../features/jobs/submit.ts';
-import type { SubmitOptions } from '../features/jobs/submit.ts';
+import type { SubmitOptions } from '../features/jobs/encode.ts';
 import type { RequestOptions } from '../features/request/requests.ts';
 import { Responder } from '../features/request/responder.ts';
 import { api } from '../http/paths.ts';

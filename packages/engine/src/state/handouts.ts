@@ -61,6 +61,8 @@ export class Handouts {
   readonly worker = new U32Column();
   readonly #error = new U32Column();
   readonly phases: HandoutPhases;
+  /** How many are those of jobs that wait for their children. */
+  suspendedCount = 0;
   readonly #errors = new ByteArena();
   readonly #claims: LeaseIndex;
   readonly #attempts: LeaseIndex;

@@ -46,6 +46,12 @@ export type ReplayedLetter = Readonly<Record<'number' | 'row' | 'offset', number
 /** The serial of a job, 0 for none, or the place of an original whose copy only shares its cancellation. */
 export type JobOfCopy = number | Readonly<Record<'queue' | 'partition' | 'offset', number>>;
 
+/** The members of a claim that mark its jobs. */
+export interface JobMarks {
+  readonly jobs: readonly number[];
+  readonly steps: readonly number[] | undefined;
+}
+
 /** Each method writes the records in the entry that is being planned. */
 export interface JobEvents {
   /** Sees an effect before it is applied, and returns what to do afterwards. This finds every skip and release. */
@@ -55,13 +61,13 @@ export interface JobEvents {
    * record that uses the room up is included.
    */
   fittingEnd(at: GroupAt, from: number, toExclusive: number, room: { bytes: number }): number;
-  /** Call it after the effect of a lease, and before that of an `autoAck`. Returns the `jobs` of the claim. */
-  delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): number[];
-  /** The `jobs` of a claim that was delivered before. */
-  marksOf(at: GroupAt, spans: readonly BlockSpan[]): number[];
+  /** Call it after the effect of a lease, and before that of an `autoAck`. */
+  delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): JobMarks;
+  /** The marks of a claim that was delivered before. */
+  marksOf(at: GroupAt, spans: readonly BlockSpan[]): JobMarks;
   /** Runs `move`, which settles the batch. */
   settling<T>(batch: AckedBatch, move: () => T): T;
-  /** Whether the effects on many cursors (ADR 0058) can lease and complete this one. No cancellation may concern it. */
+  /** Whether the effects on many cursors (ADR 0058) can lease and complete this one. No cancellation or waiting parent may concern it. */
   allowsBatch(at: GroupAt): boolean;
   /** Call it before such an effect completes a cursor's whole lease. `named` has the items, unless the ack is by lease. */
   completingLease(cursorRow: number, named?: NamedBatch): void;
@@ -87,6 +93,10 @@ export interface JobEvents {
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
   /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */
   passCancelled(at: GroupAt, offset: number): number;
+  /** The first offset of a range whose job waits for its children, or else the end of a search for `countMax` messages. */
+  unsuspendedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number;
+  /** If the message that a group would get next is such a job, holds it back until it goes on, and returns true. */
+  holdSuspended(at: GroupAt, offset: number): boolean;
   /** Whether only cancellations have created and moved a cursor. */
   isProvisional(at: GroupAt): boolean;
   /** Deletes one of the cursors that a group has only because of cancelled jobs. Returns false if it has none. */

@@ -339,6 +339,7 @@ export class GroupState {
   /** Whether workers share its partitions: pop mode. */
   isPopMode = false;
   #handouts = 0;
+  #suspendedHandouts = 0;
   /** Number of messages in leased batches and hand-outs whose expiry has not been processed. Derived. */
   leasedMessages = 0;
   /** Why the group's last empty pop was empty. Derived. */
@@ -384,6 +385,24 @@ export class GroupState {
     queue.handouts += added;
     queue.addObjectBytes(added * OBJECT_BYTES.HANDOUT);
     if (queue.tenantUsage !== undefined) queue.tenantUsage.handouts += added;
+  }
+
+  /** Those of jobs that wait for their children. The counts of the queue and the tenant leave them out. */
+  get suspendedHandouts(): number {
+    return this.#suspendedHandouts;
+  }
+
+  set suspendedHandouts(count: number) {
+    const { queue } = this;
+    const added = count - this.#suspendedHandouts;
+    this.#suspendedHandouts = count;
+    queue.handouts -= added;
+    if (queue.tenantUsage !== undefined) queue.tenantUsage.handouts -= added;
+  }
+
+  /** The others. */
+  get cappedHandouts(): number {
+    return this.#handouts - this.#suspendedHandouts;
   }
 
   /** The mode, its options, and any mode change in progress. */

@@ -13,7 +13,7 @@ import {
   splitContent,
 } from '@queen-ts/protocol';
 import type { RequestId } from '@queen-ts/protocol';
-import { isMarked } from '@queen-ts/protocol/internal';
+import { isMarked, stepAt } from '@queen-ts/protocol/internal';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type {
   AdminCommand,
@@ -68,6 +68,7 @@ export interface PoppedMessage extends StoredMessage {
   readonly attempt: number;
   readonly lease: Id128;
   readonly isJob?: true;
+  readonly step?: number;
   /** In pop mode, the receipt as `RECEIPT.WIDTH` numbers. */
   readonly receipt: readonly number[] | undefined;
   readonly failures: number;
@@ -430,6 +431,7 @@ export class EngineDriver {
         partitionNumber,
         attempt,
         ...(isMarked(claim.jobs ?? [], message.offset) && { isJob: true as const }),
+        ...(claim.steps && { step: stepAt(claim.steps, message.offset) }),
         lease,
         receipt: handouts && [
           partitionNumber,

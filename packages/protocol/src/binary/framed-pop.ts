@@ -14,7 +14,7 @@ import type { OpenSpan } from '../block/span-reader.ts';
 import { ID_WORDS, MINTED_TXN } from '../commands/commands.ts';
 import type { BlockSpan, Claim, PopOutcome } from '../commands/outcomes.ts';
 import { Calendar } from '../features/clock/calendar.ts';
-import { showJobRuns } from '../features/jobs/marks.ts';
+import { showJobRuns, showJobSteps } from '../features/jobs/marks.ts';
 import { showAttempts } from '../messaging/pop/attempts.ts';
 import { FRAME_FLAG, FRAME_ID_SIZE, MAGIC } from './format.ts';
 
@@ -76,6 +76,7 @@ export function renderFramedPop(
       frames: true,
       attempts: showAttempts(outcome),
       jobRuns: showJobRuns(claims),
+      jobSteps: showJobSteps(claims),
       filtered: outcome.filtered && true,
       holdsSlots: outcome.holdsSlots,
       ...source.sideKeys,

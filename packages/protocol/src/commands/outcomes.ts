@@ -90,6 +90,8 @@ export interface Claim {
   readonly handouts?: ClaimedHandouts;
   /** The messages that are jobs for this group: the first offset and the exclusive end of each run, ascending. */
   readonly jobs?: readonly number[];
+  /** The offset and the step of each of those that is past its first step, ascending. */
+  readonly steps?: readonly number[];
 }
 
 /** Deliveries of a group in pop mode: columns in the order of the messages. */

@@ -444,3 +444,6 @@ export type CoreEffect =
   | HandoutPutEffect
   | HandoutSettleEffect
   | HandoutResetEffect;
+
+/** The `backoffUntilUs` or `visibleUs` of a job that waits for its children. No timer is set for it. */
+export const SUSPENDED_US = 8e15;

@@ -1,15 +1,15 @@
 // A worker's attempt at a job. A short one needs no request: its progress and result travel in the ack.
 // A longer one reports its progress, and waits for a cancellation.
 
+import { ackItem } from '../../consume/acks.ts';
 import type { Claim, Claims } from '../../consume/claims.ts';
 import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/failure.ts';
-import { Context } from '../../consume/handler-context.ts';
+import { Context, refuseStep } from '../../consume/handler-context.ts';
 import { mayStillAck } from '../../consume/message-acks.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
 import type { Message } from '../../consume/message.ts';
 import { leaseLost } from '../../consume/watch.ts';
-import { messageOf } from '../../errors.ts';
-import type { QueenError } from '../../errors.ts';
+import { messageOf, QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
 import { isRecordOf } from '../../legacy/job-record-check/index.ts';
@@ -17,6 +17,7 @@ import type { Jobs } from './jobs.ts';
 import { NO_RESULT, namedJobOf, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
+import { StepEnd } from './step.ts';
 import { isLongResult, memberOf, refusedResult, requireLongResults } from './values.ts';
 import { JOBS_MAX } from './waits.ts';
 
@@ -38,8 +39,13 @@ const RETRY_MS = 1000;
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
 export const CANCELLED = Symbol('cancelled');
 
+/** What it resolves with when the job waits for children. The broker has taken its message back. */
+export const SUSPENDED = Symbol('suspended');
+
 interface ResultPage {
   readonly results: readonly unknown[];
+  readonly errors?: Context['errors'];
+  readonly stepState?: unknown;
   readonly next?: number;
 }
 
@@ -80,6 +86,7 @@ export class Attempt {
   #endInterrupt: (() => void) | undefined;
   #check: Promise<boolean> | undefined;
   #arrivedAtMs = 0;
+  #stepEnd: StepEnd | undefined;
 
   constructor(host: AttemptHost, id: string, span: Span, context: Context) {
     this.#host = host;
@@ -105,7 +112,10 @@ export class Attempt {
     if (this.#claim.loss !== undefined) throw GIVE_BACK;
     // Assigned directly, the function would keep all messages of its pop alive (ADR 0021).
     const progress = (value: unknown): void => void (this.#progress = memberOf('progress', value));
+    const waitFor: Context['waitFor'] = (children, options) =>
+      (this.#stepEnd = new StepEnd(this.#host.connection, children, options));
     this.#context.progress = progress;
+    this.#context.waitFor = waitFor;
     this.#claim.runningJob = this.#message;
     runningJobs.set(this.#message, this.#host.claims);
     let result: unknown;
@@ -127,6 +137,7 @@ export class Attempt {
       this.#endInterrupt?.();
     }
     if (this.#isCancelled) return CANCELLED;
+    if (this.#stepEnd !== undefined) return this.#endStep(result);
     await this.#complete(result);
     return this.#isCancelled ? CANCELLED : result;
   }
@@ -141,6 +152,7 @@ export class Attempt {
       this.#host.jobRoutes.isSupported &&
       known.ids?.has(this.#id) !== true &&
       this.#message.headers?.[DEPENDENCIES_HEADER] === undefined &&
+      this.#message.jobStep === undefined &&
       this.#isFresh(known)
     );
   }
@@ -165,7 +177,8 @@ export class Attempt {
       known.knownTo = from + JOBS_MAX;
     }
     this.#isCancelled = known.ids?.has(this.#id) === true && (await this.#isJob());
-    const { headers } = this.#message;
+    const { headers, jobStep } = this.#message;
+    if (!this.#isCancelled && jobStep !== undefined) return this.#loadResults(false, true);
     if (this.#isCancelled || headers?.[DEPENDENCIES_HEADER] === undefined) return;
     // Once another group has ended the job, its message has no mark. Only the broker can have written these headers.
     if (isPlain ? headers[LINK_HEADER] === undefined : await this.#isJob())
@@ -178,16 +191,21 @@ export class Attempt {
     try {
       const path = api`/jobs/${this.#id}/results`;
       const results: unknown[] = [];
+      const errors: Context['errors'][number][] = [];
       for (let next: number | undefined = 0; next !== undefined;) {
         const page: ResultPage = await jobRoutes.send(hasPages ? `${path}?from=${next}` : path);
         results.push(...page.results);
+        errors.push(...(page.errors ?? []));
+        this.#context.state = page.stepState;
         ({ next } = page);
       }
-      this.#context.results = results;
+      Object.assign(this.#context, { results, errors, step: this.#message.jobStep ?? 0 });
     } catch (error) {
       // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
       const isGone = (error as QueenError).code === 'job_not_found';
       if (!isGone || (!isPlain && isOpen((await jobRoutes.read(this.#id))?.state))) throw error;
+      // A later step must not run as the first one.
+      this.#isCancelled = this.#message.jobStep !== undefined;
     }
   }
 
@@ -209,13 +227,17 @@ export class Attempt {
   }
 
   /** Resolves with the job's state, or with undefined if the claim does not hold the job. */
-  async #report(route: 'progress' | 'complete', members: string): Promise<JobState | undefined> {
+  async #report(
+    route: 'progress' | 'complete' | 'children',
+    members: string,
+  ): Promise<JobState | undefined> {
     await this.#claim.renewing;
     const { token } = this.#claim;
     const body = `{"leaseId":${JSON.stringify(token ?? null)}${members}}`;
     try {
       const path = api`/jobs/${this.#id}/${route}`;
-      return (await this.#host.jobRoutes.send<JobStatus>(path, { method: 'POST', body })).state;
+      const sent = await this.#host.jobRoutes.send<JobStatus>(path, { method: 'POST', body });
+      return route === 'children' ? 'waiting' : sent.state;
     } catch (error) {
       if ((error as QueenError).code !== 'job_not_held') throw error;
       // A renewal replaces a receipt.
@@ -309,6 +331,46 @@ export class Attempt {
       this.jobMembers = members || NO_RESULT;
     else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
     else await this.#storeApart(members, isLong);
+  }
+
+  /** Stores the children in place of the ack. The broker takes a repeat under the same lease for the same step. */
+  async #endStep(result: unknown): Promise<typeof SUSPENDED | typeof CANCELLED> {
+    const { connection, claims, jobRoutes } = this.#host;
+    const claim = this.#claim;
+    if (!(result instanceof StepEnd))
+      throw new NonRetryableError('the handler has called waitFor(), and must return its result');
+    if (claim.settling !== undefined) await claim.settling;
+    if (this.#isAcked || claim.isReleased)
+      throw new NonRetryableError('waitFor() takes the place of the ack: do not ack the message');
+    const startMs = connection.http.now();
+    const shouldRetry = (): boolean =>
+      !this.#host.isStopping && mayStillAck(claim, connection.http.now() - startMs);
+    const store = async (): Promise<JobState | undefined> => {
+      await jobRoutes.require('pipelines', 'waitFor()');
+      if (!(await this.#isJob())) refuseStep();
+      return this.#report('children', this.#progress + result.members);
+    };
+    // The step ends the lease, so the acks of earlier messages go first.
+    const send = async (): Promise<JobState | undefined> => {
+      await claim.holder!.whenAcked();
+      return repeatPersistently(connection.http, store, { retryMs: RETRY_MS, shouldRetry });
+    };
+    try {
+      const item = { ...ackItem(this.#message, 'retry', undefined), leaseId: claim.token };
+      if (await claims.settle([item], send, (state) => state !== undefined)) {
+        claim.isReleased = claim.isReleaseConfirmed = true;
+        return SUSPENDED;
+      }
+      if ((await jobRoutes.read(this.#id))?.state === 'cancelled') return CANCELLED;
+    } catch (cause) {
+      if (!(cause instanceof QueenError)) throw cause;
+      const text = "the job's children were not stored";
+      if (cause.retryable || !cause.outcomeKnown) this.#retryLater(text, cause);
+      const isFinal = [400, 404, 413].includes(cause.status ?? 0);
+      throw new (isFinal ? NonRetryableError : Error)(text, { cause });
+    }
+    claim.lose(leaseLost('the broker rejected the children of a job'));
+    throw GIVE_BACK;
   }
 
   async #storeApart(members: string, isLong = false): Promise<void> {

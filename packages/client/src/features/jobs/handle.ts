@@ -81,7 +81,7 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * Ends the job: it does not start any more, and a running handler's `signal` aborts. Resolves with whether the job is
+   * Ends the job and its open descendants: it does not start any more, and a running handler's `signal` aborts. Resolves with whether the job is
    * cancelled now, which is false if it had ended in another way. `force` also ends the lease that holds it,
    * so its partition does not wait for a worker that is gone.
    */
@@ -95,18 +95,27 @@ export class JobHandle<Result = unknown> {
       return (await this.status()).state === 'cancelled';
     }
     const { jobRoutes } = this.#parts.consumers;
-    if (force) await jobRoutes.requireCompact('a forced cancellation');
+    if (force) await jobRoutes.require('compactJobs', 'a forced cancellation');
     const path = api`/jobs/${this.id}/cancel` + (force ? '?force=true' : '');
     const { job } = await jobRoutes.send<{ job: JobStatus }>(path, WRITE);
     return job.state === 'cancelled';
   }
 
-  /** Replays the dead letter of a failed job, which is then `waiting` again. False if the job has no dead letter, or an open job has its key. */
-  async retry(): Promise<boolean> {
+  /**
+   * Runs a failed job again, which is then `waiting`. Of a parent that failed with children, only those run again.
+   * `dependents` also opens the jobs again that failed with this one. False if the job has not failed, has lost its
+   * message, has a failed dependency, or an open job has its key.
+   */
+  async retry(options: { readonly dependents?: boolean | undefined } = {}): Promise<boolean> {
+    knownKeys('retry()', options, ['dependents']);
+    const { dependents = false } = options;
+    if (typeof dependents !== 'boolean') throw invalidArgument('dependents must be true or false');
     if (this.#fanOutKey !== undefined)
       throw invalidArgument('a fan-out cannot be retried: replay the dead letters of its children');
     const { jobRoutes } = this.#parts.consumers;
-    return (await jobRoutes.send<{ retried: boolean }>(api`/jobs/${this.id}/retry`, WRITE)).retried;
+    if (dependents) await jobRoutes.require('pipelines', 'a retry with dependents');
+    const path = api`/jobs/${this.id}/retry` + (dependents ? '?dependents=true' : '');
+    return (await jobRoutes.send<{ retried: boolean }>(path, WRITE)).retried;
   }
 
   /** Tells `waiter` of the job's end, of the timeout or of the abort, whichever is first. */

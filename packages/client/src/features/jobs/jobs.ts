@@ -80,9 +80,9 @@ export class Jobs {
   }
 
   /** Rejects with `not_supported` below cluster version 7, where an older broker might ignore what `call` asks for. */
-  async requireCompact(call: string): Promise<void> {
+  async require(capability: 'compactJobs' | 'pipelines', call: string): Promise<void> {
     await this.checkSupport();
-    if (await this.#connection.http.capabilities.has('compactJobs')) return;
+    if (await this.#connection.http.capabilities.has(capability)) return;
     const message = `${call} needs cluster version 7: upgrade every broker and let the version rise`;
     throw new QueenError('not_supported', message);
   }

@@ -14,6 +14,8 @@ export interface JobListOptions {
   readonly queue?: string | undefined;
   readonly state?: JobState | undefined;
   readonly partition?: string | number | undefined;
+  /** The id of a job: only its children, from all its steps. */
+  readonly parent?: string | undefined;
   /** The `nextAfter` of the previous page. */
   readonly after?: string | null | undefined;
   /** Default 100, at most 1,000. */
@@ -42,22 +44,36 @@ const REMOVAL_MS = 600_000;
 
 /** Reads one page. It goes on through the empty pages that the broker returns during a long search. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
-  knownKeys('listJobs()', options, ['queue', 'state', 'partition', 'after', 'limit', 'fanOuts']);
-  const { queue, state, partition, after, limit = 100, fanOuts } = options;
+  knownKeys('listJobs()', options, [
+    'queue',
+    'state',
+    'partition',
+    'parent',
+    'after',
+    'limit',
+    'fanOuts',
+  ]);
+  const { queue, state, partition, parent, after, limit = 100, fanOuts } = options;
   const page = {
     after: after ?? undefined,
     limit: Math.min(wholeNumber('limit', limit, 1), JOBS_MAX),
   };
   if (fanOuts) {
-    if ((queue ?? state ?? partition) === undefined) return listFanOuts(parts, page);
-    throw invalidArgument('fan-outs cannot be filtered: leave out queue, state and partition');
+    if ((queue ?? state ?? partition ?? parent) === undefined) return listFanOuts(parts, page);
+    throw invalidArgument(
+      'fan-outs cannot be filtered: leave out queue, state, partition and parent',
+    );
   }
   if (queue !== undefined) nonEmpty('queue', queue);
   if (partition !== undefined) identifier('partition', partition);
   if (state !== undefined && !JOB_STATES.includes(state))
     throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
+  if (parent !== undefined) {
+    nonEmpty('parent', parent);
+    await parts.consumers.jobRoutes.require('pipelines', 'the filter parent');
+  }
   for (;;) {
-    const path = api`/jobs` + queryString({ queue, state, partition, ...page });
+    const path = api`/jobs` + queryString({ queue, state, partition, parent, ...page });
     const { jobs, next } = await parts.consumers.jobRoutes.send<{
       jobs: JobStatus[];
       next?: string | null;
@@ -94,7 +110,7 @@ export async function removeJobs(
       ? durationMs('olderThan', olderThan)
       : wholeNumber('olderThan', olderThan, 0);
   const olderThanSeconds = Math.ceil(ms / 1000);
-  await jobRoutes.requireCompact('removeJobs()');
+  await jobRoutes.require('compactJobs', 'removeJobs()');
   const path = api`/jobs` + queryString({ queue, state, olderThanSeconds });
   return jobRoutes.send(path, { method: 'DELETE', repeat: 'keyed', waitMs: REMOVAL_MS });
 }

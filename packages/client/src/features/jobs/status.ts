@@ -5,7 +5,7 @@ import { QueenError } from '../../errors.ts';
 import { hasRoundedInteger, parsePayloadsWith } from '../../input/json-source.ts';
 
 /** The members of a response that hold the application's JSON. */
-const VALUE_NAME = /^"(?:progress|results?|payload)"$/;
+const VALUE_NAME = /^"(?:progress|results?|payload|stepState)"$/;
 
 /** Every state, the open ones first. */
 export const JOB_STATES = [
@@ -21,7 +21,7 @@ export const JOB_STATES = [
 ] as const;
 
 /**
- * Only `waiting` and `running` jobs have not ended. `failed`: its retries are used up, or a dependency was not completed.
+ * Only `waiting` and `running` jobs have not ended. `failed`: its retries are used up, or a dependency or child was not completed.
  * `purged`, `expired` and `erased`: a purge, retention or an erasure took its message. `removed`: its group will never
  * get the message, for the reason in `error`.
  */
@@ -47,8 +47,19 @@ export interface JobStatus<Result = unknown> {
   /** Its deliveries, without those that were given back. */
   readonly attempts?: number | undefined;
   readonly dependsOn?: readonly string[] | undefined;
-  /** Why a waiting job is not in its partition yet, or `result` while that may follow its ack. */
-  readonly waitingFor?: 'delay' | 'dependencies' | 'result' | undefined;
+  /** Why a waiting job is not in its partition yet, `children` between two steps, or `result` while that may follow its ack. */
+  readonly waitingFor?: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
+  /** How many steps it has ended with `waitFor()`. */
+  readonly step?: number | undefined;
+  /** The children of its latest step, by state. One whose record is gone is in no state. */
+  readonly children?: Readonly<Record<JobState | 'total', number>> | undefined;
+  /** The id of the job that has submitted it as a child, and in which step. */
+  readonly parent?: string | undefined;
+  readonly parentStep?: number | undefined;
+  /** It has failed only because such a job did not complete. */
+  readonly failedWith?: 'dependency' | 'child' | undefined;
+  /** It has failed, and a dependent job or a parent has waited for it. */
+  readonly hasDependents?: boolean | undefined;
   /** Its worker acked it, and then sent no result in time. */
   readonly resultLost?: boolean | undefined;
   /** Only in a list: the broker cannot decrypt its progress, result and error. */

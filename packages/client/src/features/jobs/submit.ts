@@ -1,49 +1,12 @@
-// Reads the arguments of `submit()`, and encodes the job.
+// Submits one job.
 
-import { groupName } from '../../consume/acks.ts';
 import type { WorkerSettings } from '../../consume/handler.ts';
 import type { ClientParts } from '../../core/client-parts.ts';
-import { withTraceContext } from '../../core/telemetry.ts';
-import { invalidArgument } from '../../errors.ts';
-import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
-import { withMember } from '../../input/json-text.ts';
-import { readPriority } from '../../input/priority.ts';
 import { mintJobId } from '../../platform/ids.ts';
-import { encodePayload, readItem, validatePayloads } from '../../produce/items.ts';
-import type { Destination } from '../../produce/items.ts';
-import type { SendOptions } from '../../produce/push-types.ts';
 import type { Submitted } from './jobs.ts';
-
-/** Options of `submit()`. */
-export interface SubmitOptions extends Pick<SendOptions, 'partition' | 'headers' | 'priority'> {
-  /** A repeat in the same partition returns the first job, for as long as its record lasts. */
-  readonly transactionId?: string | number | undefined;
-  /** While the queue has an unfinished job with this key, the call returns that one. */
-  readonly key?: string | number | undefined;
-  /** Milliseconds, or a duration such as `'15m'`. */
-  readonly delay?: number | string | undefined;
-  /** Up to 1,000 jobs or their ids, from any queue. The job waits until all are completed, and fails if one ends otherwise. */
-  readonly dependsOn?: readonly (string | { readonly id: string })[] | undefined;
-  /** How long the record lasts after any end but completion. Default: `'7d'`. */
-  readonly ttl?: string | undefined;
-  /** How long the record of a completed job lasts. Default: `'24h'`. */
-  readonly keep?: string | undefined;
-}
-
-const OPTIONS = [
-  'partition',
-  'headers',
-  'transactionId',
-  'key',
-  'delay',
-  'dependsOn',
-  'ttl',
-  'keep',
-  'priority',
-];
-
-/** The broker's limit for a TTL. */
-const SECONDS_MAX = 100 * 365 * 86_400;
+import { encodePayload, validatePayloads } from '../../produce/items.ts';
+import { encodeJob } from './encode.ts';
+import type { SubmitOptions } from './encode.ts';
 
 /** Resolves once the job is stored. */
 export async function submitJob(
@@ -60,6 +23,7 @@ export async function submitJob(
     const text = encodeJob({ id, queue, partition, group }, payload, options, span?.headers);
     const validation = schema && validatePayloads(schema, [payload]);
     if (validation !== undefined) await validation;
+    if (options.followUp) await consumers.jobRoutes.require('pipelines', 'followUp');
     const submitted = await consumers.jobRoutes.submit(text);
     span?.end();
     // After a lost response, the repeat of the request finds this call's own job.
@@ -68,63 +32,4 @@ export async function submitJob(
     span?.end(error);
     throw error;
   }
-}
-
-/** A job as JSON. `payload` is JSON already. Throws `invalid_argument`. */
-export function encodeJob(
-  destination: Destination & { readonly id?: string; readonly group: string | undefined },
-  payload: string,
-  options: SubmitOptions,
-  traceContext: Parameters<typeof withTraceContext>[1],
-): string {
-  if (typeof options !== 'object' || options === null)
-    throw invalidArgument('the options of submit() must be an object, such as { partition }');
-  knownKeys('submit()', options, OPTIONS);
-  const { transactionId, key, delay, dependsOn, ttl, keep } = options;
-  const envelope = {
-    data: null,
-    partition: options.partition,
-    headers: options.headers,
-    transactionId,
-  };
-  const item = withTraceContext(readItem(envelope, destination), traceContext);
-  const { queue, partition, headers } = item;
-  const group = groupName(destination.group);
-  if ([queue, partition, group].some((name) => name === '.' || name === '..'))
-    throw invalidArgument('a job cannot use the names "." and "..", which no URL can hold');
-  const job = {
-    id: destination.id,
-    queue,
-    partition,
-    group,
-    headers,
-    transactionId: item.isIdMinted ? undefined : item.transactionId,
-    key: key === undefined ? undefined : identifier('key', key),
-    delayMs: delay === undefined ? undefined : delayMsOf(delay),
-    dependsOn: dependsOn === undefined ? undefined : idsOf(dependsOn),
-    ttlSeconds: ttl === undefined ? undefined : secondsOf('ttl', ttl),
-    keepSeconds: keep === undefined ? undefined : secondsOf('keep', keep),
-    priority: readPriority(options.priority),
-  };
-  return withMember(job, 'payload', payload);
-}
-
-/** A time in the past means no delay, as in `send()`. */
-function delayMsOf(delay: number | string): number {
-  const ms = typeof delay === 'number' ? delay : durationMs('delay', delay);
-  return wholeNumber('delay', Math.max(0, Math.ceil(ms)), 0);
-}
-
-function idsOf(jobs: NonNullable<SubmitOptions['dependsOn']>): string[] {
-  if (!Array.isArray(jobs))
-    throw invalidArgument('dependsOn must be a list of jobs or of their ids');
-  return jobs.map((job) =>
-    nonEmpty('each id in dependsOn', typeof job === 'string' ? job : job?.id),
-  );
-}
-
-function secondsOf(option: string, duration: string): number {
-  const seconds = Math.ceil(durationMs(option, duration) / 1000);
-  if (seconds > SECONDS_MAX) throw invalidArgument(`${option} must be at most 100 years`);
-  return wholeNumber(`${option} in seconds`, seconds, 1);
 }

@@ -6,7 +6,7 @@ import type { State } from '../../state/state.ts';
 import { chargeWork } from '../../state/work.ts';
 import { dependenciesOf, failureOf, hasFailed } from './dependencies/links.ts';
 import { SIDE, sideKey } from './records/keys.ts';
-import { isHeldJob, isOpenState } from './records/record.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { endJob } from './records/write.ts';
@@ -44,7 +44,7 @@ export class CatchUp {
     if (!isHeldJob(job)) return applySweeps(context, job);
     this.#seen.add(job.serial);
     if (hasLostQueue(state, job)) endJob(context, job, ...JOB_ENDS.queueDeleted);
-    else if (this.#left > 0) this.#followDependencies(job);
+    else if (this.#left > 0 && !hasFlag(job, JOB_FLAG.TOLERANT)) this.#followDependencies(job);
     return state.feature(Jobs).get(job.serial)!;
   }
 

@@ -2,6 +2,7 @@
 
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
+import type { JobHolder } from '@queen-ts/protocol/internal';
 import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
@@ -22,7 +23,13 @@ import {
 import type { Job } from './records/record.ts';
 import { LEADER_LACKS_KEY, lacksKeyFor } from './records/secrets.ts';
 import { isInLease } from './sweep.ts';
-import { completionOf, lacksResult, storeProgress, updateJob } from './records/write.ts';
+import {
+  cancelDescendantsLater,
+  completionOf,
+  lacksResult,
+  storeProgress,
+  updateJob,
+} from './records/write.ts';
 import { refuseResults } from './records/room.ts';
 
 type Change = CommandOf<'changeJob'>;
@@ -36,6 +43,28 @@ const refused = (code: Refused['code'], message: string): Refused => ({
 const NO_ROOM =
   "the state's memory budget or the tenant's quota still has no room for this result: free some, or send a shorter one";
 
+/** The refusal of a worker that does not hold its job. */
+export const NOT_HELD = refused(
+  'job_not_held',
+  'send the "leaseId" or "receipt" that holds the job: it may have been delivered again',
+);
+
+/** The up-to-date record of a job, if the caller may use it in this way. */
+export function jobToChange(
+  context: PlanContext,
+  id: string,
+  use: 'produce' | 'consume',
+): Job | Refused {
+  const { scope } = context;
+  const found = plannedJob(context, id);
+  if (found === undefined) return jobNotFound(id);
+  if (mayUseJob(scope, found, use)) return new CatchUp(context).of(found);
+  return refused(
+    scope.narrowing ? 'scope_denied' : 'forbidden',
+    `the caller has no grant for "${use}" on the partition of this job`,
+  );
+}
+
 /** A job that has ended stays as it is, except that it may get a missing result. */
 export function planChangeJob(
   context: PlanContext,
@@ -43,28 +72,18 @@ export function planChangeJob(
 ): OutcomeFor<'changeJob'> | Refused {
   const { state, scope } = context;
   const { id, action, progress } = command;
-  const found = plannedJob(context, id);
-  if (found === undefined) return jobNotFound(id);
-  const use = action === 'cancel' ? 'produce' : 'consume';
-  if (!mayUseJob(scope, found, use))
-    return refused(
-      scope.narrowing ? 'scope_denied' : 'forbidden',
-      `the caller has no grant for "${use}" on the partition of this job`,
-    );
-  const job = new CatchUp(context).of(found);
+  const job = jobToChange(context, id, action === 'cancel' ? 'produce' : 'consume');
+  if ('kind' in job) return job;
   if (action === 'cancel') {
     const ended = isOpenState(job.state) ? cancelJob(context, job) : job;
+    if (ended.state === 'failed' && ended.step > 0) cancelDescendantsLater(context, ended);
     if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);
     return { kind: 'changeJob', state: ended.state };
   }
   if (!isOpenState(job.state) && !(action === 'complete' ? lacksResult(job) : awaitsResult(job)))
     return { kind: 'changeJob', state: job.state };
   const holder = holderOf(scope, command, job);
-  if (holder === undefined)
-    return refused(
-      'job_not_held',
-      'send the "leaseId" or "receipt" that holds the job: it may have been delivered again',
-    );
+  if (holder === undefined) return NOT_HELD;
   const refusal = lacksKeyFor(state, job) ? LEADER_LACKS_KEY : refuseResults(context, [command]);
   if (refusal !== undefined) return refusal;
   let changed: Job;
@@ -84,12 +103,13 @@ export function planChangeJob(
   return { kind: 'changeJob', state: changed.state };
 }
 
-function markOf({ leaseId, receipt }: Change): number | undefined {
+/** A number that tells the deliveries of one job apart. */
+export function markOf({ leaseId, receipt }: JobHolder): number | undefined {
   return leaseId ? leaseMark(leaseId) : receipt?.[RECEIPT.ATTEMPT];
 }
 
 /** The number of the group for which the caller holds a job, 0 if the caller has acked it, or else undefined. */
-function holderOf(scope: Scope, command: Change, job: Job): number | undefined {
+export function holderOf(scope: Scope, command: JobHolder, job: Job): number | undefined {
   const { state } = scope;
   const { leaseId, receipt } = command;
   if (

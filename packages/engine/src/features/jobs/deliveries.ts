@@ -2,14 +2,20 @@
 
 import { assert } from '@queen-ts/base';
 import type { BlockSpan } from '@queen-ts/protocol';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt, JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { linkToCopy } from './copies.ts';
 import { eachJobIn } from './places.ts';
-import { JOB_FLAG, isWithheld } from './records/record.ts';
+import { JOB_FLAG, isSuspended, isWithheld } from './records/record.ts';
+import type { Job } from './records/record.ts';
 import { completeJob, updateJob } from './records/write.ts';
 import { reopenFailed } from './redelivered.ts';
+
+interface Marks extends JobMarks {
+  readonly jobs: number[];
+  steps: number[] | undefined;
+}
 
 /** See `JobEvents.delivered`. */
 export function startJobs(
@@ -17,14 +23,15 @@ export function startJobs(
   at: GroupAt,
   spans: readonly BlockSpan[],
   autoAck: boolean,
-): number[] {
+): JobMarks {
   const { state } = context;
   const { base } = at.group.queue;
-  const marks: number[] = [];
+  const marks: Marks = { jobs: [], steps: undefined };
   for (const range of rangesOf(spans)) {
     reopenFailed(context, at, ...range);
     eachJobIn(state, at, range, (job, offset) => {
       assert(!isWithheld(job), 'a cancelled job is delivered');
+      assert(!isSuspended(job), 'a job that waits for its children is delivered');
       const started = updateJob(context, job, {
         state: 'running',
         flags: job.flags & ~JOB_FLAG.KV_WORKER,
@@ -36,23 +43,25 @@ export function startJobs(
       // A queue keeps its copies when its route is removed.
       if (base.isReader || base.name !== job.queue) linkToCopy(context, started, at);
       if (autoAck) completeJob(context, started);
-      mark(marks, offset);
+      mark(marks, job, offset);
     });
   }
   return marks;
 }
 
 /** See `JobEvents.marksOf`. */
-export function marksOf(state: State, at: GroupAt, spans: readonly BlockSpan[]): number[] {
-  const marks: number[] = [];
+export function marksOf(state: State, at: GroupAt, spans: readonly BlockSpan[]): JobMarks {
+  const marks: Marks = { jobs: [], steps: undefined };
   for (const range of rangesOf(spans))
-    eachJobIn(state, at, range, (_, offset) => mark(marks, offset));
+    eachJobIn(state, at, range, (job, offset) => mark(marks, job, offset));
   return marks;
 }
 
-function mark(marks: number[], offset: number): void {
-  if (marks.at(-1) === offset) marks[marks.length - 1] = offset + 1;
-  else marks.push(offset, offset + 1);
+function mark(marks: Marks, { step }: Job, offset: number): void {
+  const { jobs } = marks;
+  if (jobs.at(-1) === offset) jobs[jobs.length - 1] = offset + 1;
+  else jobs.push(offset, offset + 1);
+  if (step > 0) (marks.steps ??= []).push(offset, step);
 }
 
 /** The runs of consecutive offsets, ascending. */

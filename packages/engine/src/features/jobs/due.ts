@@ -21,6 +21,9 @@ import {
   tellWaiter,
   unlinkDependencies,
 } from './dependencies/links.ts';
+import { stepRepair, stepRetry } from './dependencies/repair.ts';
+import { advanceParent, stepAbort } from './pipelines/advance.ts';
+import { stepResume } from './pipelines/suspension.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
 import { isAwaited, isUnsettled, rowNamed } from './places.ts';
@@ -32,6 +35,7 @@ import {
   hasFlag,
   isHeldJob,
   isOpenState,
+  isSuspended,
   isWithheld,
 } from './records/record.ts';
 import type { Job } from './records/record.ts';
@@ -55,7 +59,9 @@ const RECHECK_US = 60_000_000;
 const BLOCKED_COST_BYTES = 256 * WORK.ROW * COST_BYTES_PER_WORK;
 
 /** The side rows whose first number is a queue or a group. */
-const OF_QUEUE = new Set([SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS].map((it) => it.charCodeAt(0)));
+const OF_QUEUE = new Set(
+  [SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS, SIDE.RESUME].map((it) => it.charCodeAt(0)),
+);
 
 const JOB = 'job upkeep';
 
@@ -130,6 +136,10 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.PROVISIONAL) reviewProvisional(context, row);
   else if (kind === SIDE.RETRY_DELAY) setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
+  else if (kind === SIDE.RESUME) stepResume(context, row.key);
+  else if (kind === SIDE.ABORT) stepAbort(context, row);
+  else if (kind === SIDE.RETRY) stepRetry(context, tenant, row);
+  else if (kind === SIDE.REPAIR) stepRepair(context, tenant, row);
   else {
     const linked = context.state.feature(Jobs).get(lastNumber(row.value));
     if (linked === undefined) setSide(context, row.key);
@@ -140,6 +150,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
 function planRecord(context: PlanContext, job: Job): void {
   if (setsAside(context, job)) return;
   if (isHeldJob(job)) releaseInOrder(context, job);
+  else if (isSuspended(job)) advanceParent(context, job);
   else if (hasStaleLinks(context.state, job)) unlinkDependencies(context, job);
   else if (awaitsResult(job)) giveUpResult(context, job);
   else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
@@ -221,7 +232,7 @@ function expire(context: PlanContext, job: Job): void {
   if (edge !== undefined && !mayStillRun(jobs, edge)) return setSide(context, edge);
   if (edge !== undefined || (isWithheld(job) && isYetToBePassed(state, job)))
     storeJob(context, job, job, recheckUs(state, job));
-  else removeJob(context, job);
+  else removeJob(context, job.blockers > 0 ? unlinkDependencies(context, job) : job);
 }
 
 function isYetToBePassed(state: State, job: Job): boolean {

@@ -20,6 +20,7 @@ import type {
   GroupMessage,
   JobOfCopy,
   JobEvents,
+  JobMarks,
   LateItems,
   NamedBatch,
   ReplayedLetter,
@@ -33,6 +34,7 @@ import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/can
 import { isKeyTaken } from './catch-up.ts';
 import { marksOf, startJobs } from './deliveries.ts';
 import { hasCompactJobs } from './records/data.ts';
+import { holdSuspended, unsuspendedEnd } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
   clearProvisional,
@@ -43,6 +45,7 @@ import {
 import {
   JOB_FLAG,
   concernsGroup,
+  hasFlag,
   isJobFor,
   isOpenState,
   isPending,
@@ -219,11 +222,11 @@ export class JobTracker implements JobEvents {
     return fittingEnd(this.#state, at.row, [from, toExclusive], room);
   }
 
-  delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): number[] {
+  delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): JobMarks {
     return startJobs(this.#context, at, spans, autoAck);
   }
 
-  marksOf(at: GroupAt, spans: readonly BlockSpan[]): number[] {
+  marksOf(at: GroupAt, spans: readonly BlockSpan[]): JobMarks {
     return marksOf(this.#state, at, spans);
   }
 
@@ -275,6 +278,7 @@ export class JobTracker implements JobEvents {
   allowsBatch(at: GroupAt): boolean {
     const state = this.#state;
     if (!hasCompactJobs(state) || isProvisional(state, at)) return false;
+    if (this.#jobs.places.suspendedFrom(placeAt(state, at.row, 0))) return false;
     if (!this.#jobs.hasCancelled) return true;
     const isWithholding = this.#jobs.places.withheldFrom(placeAt(state, at.row, 0)) !== Infinity;
     return !isWithholding && !hasCancelledIn(state, at.row) && this.#jobs.cancellations === 0;
@@ -402,17 +406,20 @@ export class JobTracker implements JobEvents {
     const name = queue.isReader || queue.isHidden ? undefined : queue.name;
     const listing =
       (name ?? job.queue) === job.queue ? 0 : this.#jobs.lists.listingFlag(job.tenant);
+    const retrying = hasFlag(job, JOB_FLAG.CHILD_FAILED)
+      ? JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING
+      : 0;
     // This frees the key if its holder is about to end.
     isKeyTaken(this.#context, job);
     updateJob(this.#context, job, {
       ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
-      flags: job.flags | listing | JOB_FLAG.REPLAYED,
+      flags: job.flags | listing | JOB_FLAG.REPLAYED | retrying,
       places: [place],
       letter: 0,
       error: undefined,
       progress: undefined,
-      extra: undefined,
+      extra: job.step > 0 ? job.extra : undefined,
     });
   }
 
@@ -431,6 +438,14 @@ export class JobTracker implements JobEvents {
 
   passCancelled(at: GroupAt, offset: number): number {
     return passCancelled(this.#context, at, offset);
+  }
+
+  unsuspendedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number {
+    return unsuspendedEnd(this.#state, at, [from, toExclusive], countMax);
+  }
+
+  holdSuspended(at: GroupAt, offset: number): boolean {
+    return holdSuspended(this.#context, at, offset);
   }
 
   isProvisional(at: GroupAt): boolean {

@@ -8,6 +8,8 @@ import { JobLimits } from '../../state/job-limits.ts';
 import type { State } from '../../state/state.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
+import { planRetryJob } from './dependencies/repair.ts';
+import { planStep } from './pipelines/step.ts';
 import { JOB_UPKEEP } from './due.ts';
 import { KEEP_FINISHED, planRemoveJobs } from './finished.ts';
 import { lastNumber } from './records/keys.ts';
@@ -17,7 +19,13 @@ import { Jobs } from './records/state.ts';
 
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {
-  commands: { jobs: planJobs, changeJob: planChangeJob, removeJobs: planRemoveJobs },
+  commands: {
+    jobs: (context, command) =>
+      command.step ? planStep(context, command, command.step) : planJobs(context, command),
+    changeJob: planChangeJob,
+    removeJobs: planRemoveJobs,
+    retryJob: planRetryJob,
+  },
   riders: { jobs: prepareJobs },
   effects: {
     jobSet: {
@@ -106,7 +114,7 @@ function* dump(state: State): Generator<string> {
   for (const { number, jobCount } of state.queues.values())
     if (jobCount > 0) yield `job places in queue ${number}: ${jobCount}`;
   const readable = (name: string, it: unknown): unknown => {
-    if (name === 'submitter' && it === 0) return undefined;
+    if (/^(submitter|step|parent|parentStep)$/.test(name) && it === 0) return undefined;
     return it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
   };
   for (const { key, value, deadlineUs } of table.rows())

@@ -17,7 +17,7 @@ import type { FinishedJobs, JobTally } from './records/lists.ts';
 import { JOB_FLAG, hasFlag, isFinished, isOpenState } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
-import { hasStaleLinks, setSide, storeJob } from './records/write.ts';
+import { setSide, storeJob } from './records/write.ts';
 
 /** A record outlasts `keepFinishedJobs` until this long after its end, so that its waits can read it. */
 const GRACE_US = 1_000_000;
@@ -31,7 +31,7 @@ const ORDERED_PER_ITEM = 32;
 const FIRST_END = JOB_STATES.findIndex((it) => !isOpenState(it));
 
 /**
- * Does one bounded part of removing a finished job's record. It is `needed` while a dependent may read its result, or
+ * Does one bounded part of removing a finished job's record. It is `needed` while a dependent may still run, or
  * while its group has yet to settle the message of a job that was completed early.
  */
 function removeFinished(context: PlanContext, job: Job): 'removed' | 'needed' | 'again' {
@@ -41,7 +41,7 @@ function removeFinished(context: PlanContext, job: Job): 'removed' | 'needed' | 
   const isUnacked = hasFlag(job, JOB_FLAG.UNACKED) && isUnsettled(state, job);
   if (!isFinished(job) || isUnacked || (link && mayStillRun(jobs, link))) return 'needed';
   if (link !== undefined) setSide(context, link);
-  else removeJob(context, hasStaleLinks(state, job) ? unlinkDependencies(context, job) : job);
+  else removeJob(context, job.blockers > 0 ? unlinkDependencies(context, job) : job);
   return link === undefined ? 'removed' : 'again';
 }
 

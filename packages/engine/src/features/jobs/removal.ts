@@ -8,23 +8,25 @@ import { adoptNext, hasUnadoptedOf } from '../../legacy/job-adoption/index.ts';
 import { removeJob } from './cancellation/tombstones.ts';
 import { copyKey } from './copies.ts';
 import { BEYOND, SIDE, lastNumber, placeIn, sideKey, splitSideKey } from './records/keys.ts';
+import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { JOB_ENDS } from './sweep.ts';
-import { endJob, setSide } from './records/write.ts';
+import { endJob, setSide, storeJob } from './records/write.ts';
 
-/** Held jobs count as messages of their queue. */
+/** Held jobs count as messages of their queue. Failed ones lose the messages that they keep. */
 export const HELD_JOBS: QueueMessages = {
   count: (state, queue) => state.feature(Jobs).places.countHeld(queue.number),
   remove(context, queue, { beforeUs }) {
     const jobs = context.state.feature(Jobs);
     const { stepRowsMax } = context.limits;
     const [end, cause] = JOB_ENDS[beforeUs === undefined ? 'queueDeleted' : 'purged'];
-    const taken = jobs.places
-      .firstHeld(queue.number, stepRowsMax)
-      .map((serial) => jobs.get(serial)!)
-      .filter((job) => job.submittedUs < (beforeUs ?? Infinity));
+    const earlier = (serials: readonly number[]): Job[] =>
+      serials.map((it) => jobs.get(it)!).filter((job) => job.submittedUs < (beforeUs ?? Infinity));
+    const taken = earlier(jobs.places.firstHeld(queue.number, stepRowsMax));
     for (const job of taken) endJob(context, job, end, cause);
-    return { removed: taken.length, isDone: taken.length < stepRowsMax };
+    const kept = earlier(jobs.places.firstKept(queue.number, stepRowsMax - taken.length));
+    for (const job of kept) storeJob(context, job, { ...job, places: [] });
+    return { removed: taken.length, isDone: taken.length + kept.length < stepRowsMax };
   },
 };
 

@@ -2,12 +2,14 @@
 // pauses and counts of failures stay.
 
 import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import { endFailurePause } from '../../messaging/flow-control/failure-pauses.ts';
 import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
 import { isLeased, readHandout, waiting } from '../../messaging/pop-mode/handout-row.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { isSpent, readyUs } from '../../state/readiness.ts';
+import type { State } from '../../state/state.ts';
 import { chargeWork, partitionsPerStep, partitionWork } from '../../state/work.ts';
 
 /** Looking at a row counts as this part of changing it. */
@@ -55,7 +57,7 @@ export function planRetryGroup(
     }
     if (group.isPopMode) {
       if (!retryMessages(context, group, cursorRow, pass)) break;
-    } else if (state.cursors.backoffUntilUs(cursorRow) > state.nowUs) {
+    } else if (isBackoff(state, state.cursors.backoffUntilUs(cursorRow))) {
       context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
       pass.retried += 1;
       pass.left -= 1;
@@ -74,6 +76,11 @@ export function planRetryGroup(
   };
 }
 
+/** A job that waits for its children goes on waiting. */
+function isBackoff({ nowUs }: State, untilUs: number): boolean {
+  return untilUs > nowUs && untilUs !== SUSPENDED_US;
+}
+
 /** Returns false if the step ends before the cursor's last hand-out. */
 function retryMessages(
   context: PlanContext,
@@ -87,7 +94,11 @@ function retryMessages(
     pass.offset = handouts.offset.get(row);
     if (pass.left <= 0) return false;
     pass.left -= VISIT_SHARE;
-    if (isLeased(state, row) || isSpent(state, row, group) || readyUs(state, row, group) <= nowUs)
+    if (
+      isLeased(state, row) ||
+      isSpent(state, row, group) ||
+      !isBackoff(state, readyUs(state, row, group))
+    )
       continue;
     context.emit({ ...readHandout(state, row), ...waiting(nowUs) });
     pass.retried += 1;

@@ -3,6 +3,7 @@
 // every member gives the same result.
 
 import type { Rate } from '@queen-ts/protocol/internal';
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import type { Cap } from '../../messaging/pop-mode/handout-room.ts';
 import { holdingCap } from '../../messaging/pop-mode/queries.ts';
@@ -34,6 +35,7 @@ export const WAIT_REASONS = [
   'mode_change',
   'leased',
   'backoff',
+  'children',
   'window',
   'delayed',
   'receipts',
@@ -155,7 +157,13 @@ function cursorHold(
     return { reason: 'leased', untilUs: cursors.deliveries.leaseExpiresUs.get(cursorRow) };
   }
   const untilUs = cursors.backoffUntilUs(cursorRow);
-  return untilUs > nowUs ? { reason: 'backoff', untilUs } : undefined;
+  return untilUs > nowUs ? backoffWait(untilUs) : undefined;
+}
+
+function backoffWait(untilUs: number): Wait {
+  return untilUs === SUSPENDED_US
+    ? { reason: 'children', untilUs: 0 }
+    : { reason: 'backoff', untilUs };
 }
 
 /** The limit that holds back a message that could be delivered otherwise. */
@@ -207,7 +215,7 @@ function popModeWait(
   if (visible.hold !== undefined) return visible.hold;
   if (visible.count > 0 && group.consumption.drain !== undefined) return modeChange(group);
   if (visible.count > 0 && cap === undefined) return undefined;
-  return leased === 0 && waiting > 0 ? { reason: 'backoff', untilUs: backoffEndUs } : receipts;
+  return leased === 0 && waiting > 0 ? backoffWait(backoffEndUs) : receipts;
 }
 
 function hasConsumer({ nowUs }: EngineView, { group, hasInFlight }: Reader, lag: Lag): boolean {

@@ -26,6 +26,7 @@ import {
   hasSealedData,
   isHeldJob,
   isOpenState,
+  isSuspended,
 } from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
 import { fitError, fitProgress, fitResult } from '../../features/jobs/records/room.ts';
@@ -67,7 +68,8 @@ export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true)
     awaitsResult(job) || hasStaleLinks(state, job)
       ? jobExpiryUs(job)
       : state.feature(Jobs).deadlineOf(job);
-  const expiresUs = isHeldJob(job) || deadlineUs === Infinity ? undefined : deadlineUs;
+  const expiresUs =
+    isHeldJob(job) || isSuspended(job) || deadlineUs === Infinity ? undefined : deadlineUs;
   const { version, updatedUs } = job;
   return {
     key,
@@ -210,7 +212,7 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
   if (isReport && lacksResult(old))
     return updateJob(context, old, { flags: old.flags | JOB_FLAG.KV_WORKER });
   const mayChange = isReport
-    ? isOpenState(old.state) && !isHeldJob(old)
+    ? isOpenState(old.state) && !isHeldJob(old) && !isSuspended(old)
     : isOpenState(old.state) ||
       lacksResult(old) ||
       old.state === 'failed' ||

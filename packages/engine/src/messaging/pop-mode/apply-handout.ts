@@ -6,7 +6,13 @@ import { EXIT } from '@queen-ts/protocol';
 import type { HandoutPutEffect, HandoutResetEffect, HandoutSettleEffect } from '@queen-ts/protocol';
 import { groupByNumber, partitionRowByNumber } from '../../state/invariants.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { arm, noteHandout, noteLost, setHandoutLeased } from '../../state/readiness.ts';
+import {
+  arm,
+  forgetHandout,
+  noteHandout,
+  noteLost,
+  setHandoutLeased,
+} from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { CHANGE } from '../../state/totals/partition-tally.ts';
 
@@ -34,7 +40,7 @@ export function applyHandoutPut(state: State, effect: HandoutPutEffect): void {
     if (offset < fresh) {
       row = handouts.find(cursorRow, offset);
       assert(row !== 0, () => `offset ${offset} of partition ${effect.partition} is settled`);
-      state.handoutEnds.cancel(row);
+      forgetHandout(state, row, group);
     } else {
       row = handouts.append(cursorRow, offset);
       group.handouts += 1;
@@ -110,7 +116,7 @@ export function dropHandouts(
 }
 
 function dropHandout(state: State, group: GroupState, row: number): void {
-  state.handoutEnds.cancel(row);
+  forgetHandout(state, row, group);
   setHandoutLeased(state, row, group, false);
   state.handouts.remove(row);
   group.handouts -= 1;

@@ -27,7 +27,7 @@ import { allowsGaps, takeOffsets, uncancelledOffsets, withMarks } from '../pop/j
 import { reserveSolo } from '../pop/solo.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
-import { handoutRoomOf } from './handout-room.ts';
+import { cappedCount, handoutRoomOf } from './handout-room.ts';
 import { isLeased, readHandout } from './handout-row.ts';
 import { findReady } from './ready.ts';
 
@@ -55,7 +55,7 @@ interface Taken {
 
 /**
  * Claims from one partition. Returns undefined on success, or the reason why it claimed nothing. A number says that it
- * has passed so many cancelled jobs instead, and must be called again.
+ * has passed so many cancelled jobs or waiting parents instead, and must be called again.
  */
 export function claimShared(
   context: PlanContext,
@@ -74,6 +74,7 @@ export function claimShared(
   const freshFrom = state.handouts.fresh(cursorRow, state.cursors.next.get(cursorRow));
   const passed = target.queue.jobCount && context.jobs.passCancelled(target, freshFrom);
   if (passed > 0) return passed;
+  if (target.queue.jobCount > 0 && context.jobs.holdSuspended(target, freshFrom)) return 1;
   const room = roomFor(context, claiming, target, cursorRow);
   if (room.messages <= 0) return blocked(target, room.reason);
   claiming.messagesLeft = Math.min(claiming.messagesLeft, HANDED_OUT_MAX - claiming.messageCount);
@@ -120,7 +121,9 @@ export function claimShared(
   const isAtGap =
     freshCount > 0 &&
     (unreservedEnd(state, target, freshFrom) === freshTo ||
-      (target.queue.jobCount > 0 && context.jobs.isCancelled(target, freshTo)));
+      (target.queue.jobCount > 0 &&
+        (context.jobs.isCancelled(target, freshTo) ||
+          context.jobs.unsuspendedEnd(target, freshTo, freshTo + 1, 1) === freshTo)));
   if (claiming.messagesLeft === 0 || taken.isCut || isShortened || isAtGap) arm(state, group, row);
   return undefined;
 }
@@ -158,16 +161,18 @@ function addFresh(
   return end;
 }
 
-/** Where the fresh messages of a range meet one that is reserved for another group, or a cancelled job that a claim cannot span. */
+/** Where the fresh messages of a range meet one that is reserved for another group, or a job that a claim cannot span. */
 function freshEnd(
   { state, jobs }: PlanContext,
   target: ClaimTarget,
   from: number,
   toExclusive: number,
+  countMax: number,
 ): number {
   const end = Math.min(toExclusive, unreservedEnd(state, target, from));
-  return target.queue.jobCount === 0 || allowsGaps(state)
-    ? end
+  if (target.queue.jobCount === 0) return end;
+  return allowsGaps(state)
+    ? jobs.unsuspendedEnd(target, from, end, countMax)
     : jobs.uncancelledEnd(target, from, end);
 }
 
@@ -182,13 +187,16 @@ function keepFitting(context: PlanContext, target: ClaimTarget, offsets: number[
   return offsets.splice(kept).length > 0;
 }
 
-/** Settles the cancelled jobs among `ready`, and returns their number. */
+/** Settles the cancelled jobs among `ready` and holds back the waiting parents. Returns their number. */
 function dropCancelled(
   { state, jobs }: PlanContext,
   target: ClaimTarget,
   ready: readonly number[],
 ): number {
-  return ready.filter((it) => jobs.passCancelled(target, state.handouts.offset.get(it)) > 0).length;
+  return ready.filter((it) => {
+    const offset = state.handouts.offset.get(it);
+    return jobs.passCancelled(target, offset) > 0 || jobs.holdSuspended(target, offset);
+  }).length;
 }
 
 function claimTaken(
@@ -289,7 +297,7 @@ function roomFor(
   const { group, queue, row } = target;
   const { handouts, cursors } = state;
   const { maxInFlight, shareWorkers } = group.popOptions;
-  const open = handouts.open(cursorRow);
+  const open = cappedCount(state, group, cursorRow);
   const leased = handouts.leased(cursorRow);
   const nothing = (reason: EmptyReason): Room => ({ messages: 0, fresh: 0, freshEnd: 0, reason });
   if (!command.autoAck && leased >= maxInFlight) return nothing('inflight_cap');
@@ -303,11 +311,11 @@ function roomFor(
   const none = (reason: EmptyReason): Room => ({ messages, fresh: 0, freshEnd: 0, reason });
   const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
   const visibleTo = visibleEnd(state, queue, { row, from: fresh });
-  const idle = open > leased ? 'delayed' : leased > 0 ? 'leased' : 'empty';
+  const idle = handouts.open(cursorRow) > leased ? 'delayed' : leased > 0 ? 'leased' : 'empty';
   if (fresh >= state.partitions.tail.get(row)) return none(idle);
   if (visibleTo < 0) return none('window');
   if (visibleTo <= fresh) return none('delayed');
-  const end = freshEnd(context, target, fresh, visibleTo);
+  const end = freshEnd(context, target, fresh, visibleTo, claiming.messagesLeft);
   if (group.consumption.drain !== undefined) return none('draining');
   if (command.autoAck) return { messages, fresh: end - fresh, freshEnd: end, reason: idle };
   if (open >= group.unsettledMax) return none('unsettled_cap');

@@ -2,6 +2,7 @@
 // of all groups, of which each tenant, queue, group and partition has a share (ADR 0020).
 
 import { shareOf } from '@queen-ts/base/internal';
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
@@ -15,10 +16,17 @@ export interface Cap {
   readonly limit: number;
 }
 
+/** The hand-outs of a cursor that count against caps. Waiting parents do not, because their children need the room. */
+export function cappedCount({ handouts }: State, group: GroupState, cursorRow: number): number {
+  const open = handouts.open(cursorRow);
+  if (group.suspendedHandouts === 0 || open === 0) return open;
+  return open - handouts.phases.waitsAt(cursorRow, SUSPENDED_US - 1).running;
+}
+
 /** How many more hand-outs the shares allow a partition that has `open` of them. */
 export function handoutRoomOf(state: State, group: GroupState, open: number): number {
   const ofQueue = queueRoomOf(group, tenantRoomOf(state, group));
-  return roomWithin(roomWithin(ofQueue, group.handouts), open);
+  return roomWithin(roomWithin(ofQueue, group.cappedHandouts), open);
 }
 
 /**
@@ -38,12 +46,13 @@ export function capOf(
   if (handoutRoomOf(state, group, open) > 0) return undefined;
   const ofTenant = tenantRoomOf(state, group);
   const ofQueue = queueRoomOf(group, ofTenant);
-  const ofGroup = roomWithin(ofQueue, group.handouts);
+  const ofGroup = roomWithin(ofQueue, group.cappedHandouts);
   const { handoutsMax, handouts } = state;
-  if (handouts.count >= handoutsMax) return entriesCap('cluster', handoutsMax);
+  if (handouts.count - handouts.suspendedCount >= handoutsMax)
+    return entriesCap('cluster', handoutsMax);
   if (ofTenant <= 0) return entriesCap('tenant', ofTenant + (queue.tenantUsage?.handouts ?? 0));
   if (ofQueue <= 0) return entriesCap('queue', ofQueue + queue.handouts);
-  if (ofGroup <= 0) return entriesCap('group', ofGroup + group.handouts);
+  if (ofGroup <= 0) return entriesCap('group', ofGroup + group.cappedHandouts);
   return entriesCap('partition', roomWithin(ofGroup, open) + open);
 }
 
@@ -53,7 +62,11 @@ function entriesCap(scope: Cap['scope'], limit: number): Cap {
 
 function tenantRoomOf({ handoutsMax, handouts }: State, { queue }: GroupState): number {
   const own = queue.tenantUsage?.handouts ?? 0;
-  return roomOf(queue.tenant, { max: handoutsMax, total: handouts.count, own });
+  return roomOf(queue.tenant, {
+    max: handoutsMax,
+    total: handouts.count - handouts.suspendedCount,
+    own,
+  });
 }
 
 /** A queue may hold what two holders could take in turn: a share, and a share of the rest. */

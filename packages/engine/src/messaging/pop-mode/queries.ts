@@ -10,7 +10,7 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { transactionIdOf } from '../dead-letters/record.ts';
 import { seedOfGroup } from '../groups/create.ts';
 import { openBlock } from '../stored-blocks.ts';
-import { capOf } from './handout-room.ts';
+import { capOf, cappedCount } from './handout-room.ts';
 import type { Cap } from './handout-room.ts';
 import { largerHold, retentionHoldOf } from './retention-hold.ts';
 import type { RetentionHold } from './retention-hold.ts';
@@ -213,7 +213,7 @@ export function holdingCap(view: EngineView, group: GroupState, row: number): Ca
   const { cursors, handouts, partitions } = state;
   const cursorRow = cursors.find(row, group.number);
   const { leased, ready } = countHandouts(view, cursorRow, group);
-  const cap = capOf(state, group, { open: handouts.open(cursorRow), leased });
+  const cap = capOf(state, group, { open: cappedCount(state, group, cursorRow), leased });
   if (cap === undefined || (cap.name === 'maxInFlight' && ready > 0)) return cap;
   const next = cursorRow === 0 ? seedOfGroup(state, group, row) : cursors.next.get(cursorRow);
   const fresh = Math.max(handouts.fresh(cursorRow, next), partitions.logStart.get(row));

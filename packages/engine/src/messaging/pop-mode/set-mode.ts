@@ -63,6 +63,17 @@ export function planSetMode(
       'this group uses conflation, which delivers only the newest message of a partition',
     );
   }
+  // In order, a child behind its parent would never run.
+  if (
+    command.mode !== before.mode &&
+    command.inFlight === 'force' &&
+    known?.isPopMode &&
+    known.suspendedHandouts > 0
+  )
+    return outcomeOf(
+      'inFlight',
+      'jobs of this group wait for their children: let them end, or cancel them',
+    );
   // A pending change's options belong to the new mode, so cancelling it keeps the current options.
   const isLater = command.mode !== before.mode && before.drain !== undefined;
   const options = optionsOf(command, isLater ? before.drain.options : before.options);

@@ -4,6 +4,7 @@
 import type { PopCommand } from '@queen-ts/protocol';
 import { JOB_LIMITS } from '@queen-ts/protocol/internal';
 import { CLAIMED_PARTITIONS_MAX, CONFLATED_WIDTH_MAX } from '../../state/limits.ts';
+import type { JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -89,7 +90,7 @@ export function recordClaim(
     readonly from: number;
     readonly end: number;
     readonly attempt: number;
-    readonly jobs: readonly number[] | undefined;
+    readonly jobs: JobMarks | undefined;
   },
   { spans, toExclusive, sizeBytes, leftOut = 0 }: TakenSpans,
 ): void {

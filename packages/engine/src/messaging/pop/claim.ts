@@ -113,6 +113,11 @@ function claimOrdered(
   const visibleTo = visibleEnd(state, target.queue, { row, from: start });
   if (visibleTo < 0) return 'window';
   if (start >= visibleTo) return 'delayed';
+  const freeTo = hasJobs
+    ? jobs.unsuspendedEnd(target, start, visibleTo, claiming.messagesLeft)
+    : visibleTo;
+  const isStopped = freeTo < visibleTo && (freeTo === start || group.conflation);
+  if (isStopped && jobs.holdSuspended(target, freeTo)) return 'delayed';
   const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
   if (uncancelledTo === start) return jobs.passCancelled(target, start);
   const hasGaps =
@@ -132,7 +137,7 @@ function claimOrdered(
   const from = group.conflation ? end - 1 : start;
   const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
   if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
-  const visible = rest === undefined ? end : Math.min(end, rest.toExclusive);
+  const visible = Math.min(end, rest?.toExclusive ?? end, group.conflation ? end : freeTo);
   return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible, hasGaps });
 }
 

@@ -3,7 +3,7 @@
 
 import type { BlockSpan, Claim, PopOutcome } from '@queen-ts/protocol';
 import { JOB_LIMITS, SINCE_VERSION } from '@queen-ts/protocol/internal';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt, JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
@@ -17,9 +17,11 @@ export const SCANS_PER_CANCELLED = 8;
 /** Most offsets of a claim with gaps, whatever the limit of scans is. */
 const RANGE_MAX = 2 * JOB_LIMITS.perPop;
 
-/** A claim with its `jobs`, if it has any. */
-export function withMarks(claim: Claim, jobs: readonly number[] | undefined): Claim {
-  return jobs === undefined || jobs.length === 0 ? claim : { ...claim, jobs };
+/** A claim with its marks, if it has any. */
+export function withMarks(claim: Claim, marks: JobMarks | undefined): Claim {
+  if (marks === undefined || marks.jobs.length === 0) return claim;
+  const { jobs, steps } = marks;
+  return steps === undefined ? { ...claim, jobs } : { ...claim, jobs, steps };
 }
 
 /** A repeated pop's outcome with the marks of its jobs. */

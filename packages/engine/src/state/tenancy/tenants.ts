@@ -78,7 +78,7 @@ export class Tenants {
     const tenant = this.#byTenant.get(queue.tenant)!;
     const { queues } = tenant;
     tenant.storedBytes -= queue.messageBytes + queue.deadLetterBytes + queue.objectBytes;
-    for (const group of queue.groups) tenant.handouts -= group.handouts;
+    for (const group of queue.groups) tenant.handouts -= group.cappedHandouts;
     queue.tenantUsage = undefined;
     this.#toggleTopic(queue);
     queues.delete(queue.key);

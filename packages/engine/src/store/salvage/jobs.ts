@@ -31,6 +31,8 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
     const fields = DATA_FIELDS.filter((it) => isLost(old[it]));
     const sides = DATA_SIDES.filter((it) => isLost(side.get(sideKey(tenant, it, serial))?.value));
     if (fields.length + sides.length === 0) continue;
+    // The next step must not run without its state.
+    if (old.step > 0 && fields.includes('extra')) sides.push(SIDE.CHILDREN);
     survey.note({ kind: 'jobData', tenant, queue, name: id, offset: null, count: 1 });
     let job: Job = { ...old, ...Object.fromEntries(fields.map((it) => [it, undefined])) };
     let dueUs = deadlineUs === Infinity ? undefined : deadlineUs;

@@ -1,8 +1,9 @@
 // The outcome of a pop that commits on delivery, as it is remembered for a repeat. A leased pop needs none.
-//   u8 flags (1 conflation, 2 conflict, 4 jobs), varint claims, then for each claim:
+//   u8 flags (1 conflation, 2 conflict, 4 jobs, 8 steps), varint claims, then for each claim:
 //   queue (in the compact form, empty for that of the claim before), partition, varint number, attempt, spans,
 //   then for each span: varint entry, block start, block size, base offset, first, count
 //   With jobs, then for each claim: varint length of its `jobs`, and each as its distance from the one before
+//   With steps, then for each claim: varint length of its `steps`, and each
 
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import type { PopCommand } from '../../commands/commands.ts';
@@ -10,7 +11,7 @@ import type { BlockSpan, Claim, PopOutcome } from '../../commands/outcomes.ts';
 import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { ZERO_ID } from '../effects.ts';
 
-const FLAG = { CONFLATION: 1, CONFLICT: 2, JOBS: 4 } as const;
+const FLAG = { CONFLATION: 1, CONFLICT: 2, JOBS: 4, STEPS: 8 } as const;
 
 /** Writes an outcome with claims. From cluster version 5 on, it omits the partitions' names, which may be erased. */
 export function writePopOutcome(
@@ -21,10 +22,12 @@ export function writePopOutcome(
   const hasJobs =
     clusterVersion >= SINCE_VERSION.compactJobs &&
     outcome.claims.some((it) => it.jobs !== undefined);
+  const hasSteps = outcome.claims.some((it) => it.steps !== undefined);
   writer.u8(
     (outcome.conflation ? FLAG.CONFLATION : 0) |
       (outcome.conflationConflict ? FLAG.CONFLICT : 0) |
-      (hasJobs ? FLAG.JOBS : 0),
+      (hasJobs ? FLAG.JOBS : 0) |
+      (hasSteps ? FLAG.STEPS : 0),
   );
   writeClaims(
     writer,
@@ -36,6 +39,14 @@ export function writePopOutcome(
     writer.varint(jobs.length);
     for (const [i, offset] of jobs.entries()) writer.varint(offset - (jobs[i - 1] ?? 0));
   }
+  for (const { steps = [] } of hasSteps ? outcome.claims : [])
+    for (const it of [steps.length, ...steps]) writer.varint(it);
+}
+
+function withSteps(reader: ByteReader, claim: Claim): Claim {
+  const steps: number[] = [];
+  for (let left = reader.varint(); left > 0; left -= 1) steps.push(reader.varint());
+  return steps.length === 0 ? claim : { ...claim, steps };
 }
 
 function withJobs(reader: ByteReader, claim: Claim): Claim {
@@ -81,7 +92,8 @@ export function readClaims(reader: ByteReader): Claim[] {
 export function readPopOutcome(reader: ByteReader, command: PopCommand): PopOutcome {
   const flags = reader.u8();
   const stored = readClaims(reader);
-  const claims = flags & FLAG.JOBS ? stored.map((claim) => withJobs(reader, claim)) : stored;
+  const marked = flags & FLAG.JOBS ? stored.map((claim) => withJobs(reader, claim)) : stored;
+  const claims = flags & FLAG.STEPS ? marked.map((claim) => withSteps(reader, claim)) : marked;
   const spans = claims.flatMap((claim) => claim.spans);
   return {
     kind: 'pop',

@@ -85,6 +85,7 @@ export const SINCE_VERSION = {
   assignmentEpochs: 7,
   missingDependencies: 7,
   pools: 7,
+  pipelines: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

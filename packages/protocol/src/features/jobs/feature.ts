@@ -22,8 +22,10 @@ export interface JobItem {
   readonly group: string | undefined;
   readonly transactionId: string | undefined;
   readonly key: string | undefined;
+  /** While an open job has its `key`, it runs after that one. */
+  readonly followUp?: true;
   readonly delayUs: number;
-  /** From 1 to 9. */
+  /** From 0 to 9. Without it, a child has that of its parent. */
   readonly priority?: number | undefined;
   readonly dependsOn: readonly string[];
   /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
@@ -37,13 +39,30 @@ export interface JobItem {
   readonly sealing: Sealing;
 }
 
-/** Submits jobs in order: each by itself, or in a transaction all or none. */
+/** The lease or the receipt under which a worker holds a job. */
+export interface JobHolder {
+  readonly leaseId?: Id128 | undefined;
+  readonly receipt?: Float64Array | undefined;
+}
+
+/** The end of a step: job `id` is given back, and waits for its children. `state` and `progress` are JSON. */
+export interface JobStep extends JobHolder {
+  readonly id: string;
+  readonly state: string | undefined;
+  readonly progress: string | undefined;
+  /** Whether the next step also runs if a child does not complete. */
+  readonly continues: boolean;
+}
+
+/** Submits jobs in order: each by itself, or in a transaction or a step all or none. */
 export interface JobsCommand {
   readonly kind: 'jobs';
   readonly items: readonly JobItem[];
   /** Has room for one id for each item. */
   readonly idBase: Id128;
   readonly producerSub: string | null;
+  /** Makes the items the children of a job. */
+  readonly step?: JobStep;
 }
 
 /** It is remembered for retries, so it lists only the items that created no job. */
@@ -65,24 +84,24 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: ({ items }) =>
-    items.some((it) => it.missingDependency !== undefined)
+  clusterVersion({ items, step }) {
+    if (step !== undefined || items.some((it) => it.followUp)) return SINCE_VERSION.pipelines;
+    return items.some((it) => it.missingDependency !== undefined)
       ? SINCE_VERSION.missingDependencies
-      : SINCE_VERSION[items.some(isLargeHeld) ? 'compactJobs' : 'jobs'],
+      : SINCE_VERSION[items.some(isLargeHeld) ? 'compactJobs' : 'jobs'];
+  },
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, 0),
 };
 
 /** Changes one job. `progress` and `complete` need the lease or the receipt of its message. */
-export interface ChangeJobCommand extends Pick<JobReport, 'result' | 'progress'> {
+export interface ChangeJobCommand extends Pick<JobReport, 'result' | 'progress'>, JobHolder {
   readonly kind: 'changeJob';
   readonly id: string;
   readonly action: 'cancel' | 'progress' | 'complete';
   /** With `cancel`: it also ends the leases that hold the job. */
   readonly force?: boolean | undefined;
-  readonly leaseId?: Id128 | undefined;
-  readonly receipt?: Float64Array | undefined;
 }
 
 const CHANGE_OUTCOME = storedRecord('changeJob', { state: field.oneOf(...JOB_STATES) });
@@ -137,6 +156,33 @@ const REMOVE: FeatureCommandTraits<RemoveJobsCommand, RecordOf<typeof REMOVE_OUT
   nextStep: (command, { next }) => next && { ...command, from: next },
 };
 
+/** `next` is the job's serial, while its dependents are being opened again. */
+const RETRY_OUTCOME = storedRecord('retryJob', {
+  retried: field.boolean,
+  next: field.optional(field.uint),
+});
+
+/** Opens a failed job again, and on request the jobs that failed with it, in steps. */
+export interface RetryJobCommand {
+  readonly kind: 'retryJob';
+  readonly id: string;
+  readonly dependents: boolean;
+  readonly previous?: RecordOf<typeof RETRY_OUTCOME>;
+}
+
+const RETRY: FeatureCommandTraits<RetryJobCommand, RecordOf<typeof RETRY_OUTCOME>> = {
+  kind: 'retryJob',
+  outcome: RETRY_OUTCOME,
+  priority: 'store',
+  growsDisk: true,
+  mayBeLong: true,
+  clusterVersion: SINCE_VERSION.pipelines,
+  // The planner checks the grant for the job's queue.
+  namedQueues: () => [],
+  nextStep: (command, previous) =>
+    previous.next === undefined ? undefined : { ...command, previous },
+};
+
 const ROW = {
   key: field.bytes,
   value: field.optional(field.bytes),
@@ -145,7 +191,7 @@ const ROW = {
 
 /** The feature, as `features.ts` lists it. An effect without a value removes its row. */
 export const JOBS = {
-  commands: [SUBMIT, CHANGE, REMOVE],
+  commands: [SUBMIT, CHANGE, REMOVE, RETRY],
   effects: [
     // Only at cluster version 6: a whole record.
     storedRecord('jobSet', ROW),

@@ -10,6 +10,7 @@ import type { JsonWriter } from '../../responses/json-writer.ts';
 import { jobIdIn } from './convention.ts';
 
 const JOB_ID = fragment(',"jobId":');
+const JOB_STEP = fragment(',"jobStep":');
 
 /** Whether an offset is in the `jobs` of a claim. */
 export function isMarked(runs: readonly number[], offset: number): boolean {
@@ -22,8 +23,25 @@ export function isMarked(runs: readonly number[], offset: number): boolean {
   return low % 2 === 1;
 }
 
-/** Writes the member `jobId` of the marked message in frame `i`. */
-export function writeJobId(writer: JsonWriter, { bytes, spans }: BlockFrames, i: number): void {
+/** The step of the job at an offset, by the `steps` of a claim. */
+export function stepAt(steps: Claim['steps'], offset: number): number {
+  if (steps === undefined) return 0;
+  let [low, high] = [0, steps.length / 2];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (steps[2 * middle]! < offset) low = middle + 1;
+    else high = middle;
+  }
+  return steps[2 * low] === offset ? steps[2 * low + 1]! : 0;
+}
+
+/** Writes the members `jobId` and `jobStep` of the marked message in frame `i`. */
+export function writeJobId(
+  writer: JsonWriter,
+  { bytes, spans }: BlockFrames,
+  i: number,
+  step: number,
+): void {
   const row = i * BLOCK_FRAME.WIDTH;
   const start = spans[row + BLOCK_FRAME.PAYLOAD_START]!;
   const size = headersSizeAt(bytes, start, spans[row + BLOCK_FRAME.PAYLOAD_LENGTH]!);
@@ -32,6 +50,9 @@ export function writeJobId(writer: JsonWriter, { bytes, spans }: BlockFrames, i:
   if (id === undefined) return;
   writer.raw(JOB_ID);
   writer.string(id);
+  if (step === 0) return;
+  writer.raw(JOB_STEP);
+  writer.integer(step);
 }
 
 /** The member `jobRuns` beside frames: the position of each run among all messages, and its length. */
@@ -49,4 +70,16 @@ export function showJobRuns(claims: readonly Claim[]): [number, number][] | unde
     for (const { baseOffset, first, count } of spans)
       for (let i = 0; i < count; i += 1) add(isMarked(jobs, baseOffset + first + i));
   return runs;
+}
+
+/** The member `jobSteps` beside frames: the position among all messages, and the step, of each job past its first. */
+export function showJobSteps(claims: readonly Claim[]): [number, number][] | undefined {
+  if (claims.every(({ steps }) => steps === undefined)) return undefined;
+  return claims
+    .flatMap(({ spans, steps }) =>
+      spans.flatMap(({ baseOffset, first, count }) =>
+        Array.from({ length: count }, (_, i) => stepAt(steps, baseOffset + first + i)),
+      ),
+    )
+    .flatMap((step, position): [number, number][] => (step === 0 ? [] : [[position, step]]));
 }

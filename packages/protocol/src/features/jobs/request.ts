@@ -15,8 +15,9 @@ import {
   scalarOf,
 } from '../../input/sent-object.ts';
 import type { JsonSource } from '../../input/sent-object.ts';
-import { readInteger, readName, readNumber } from '../../input/values.ts';
+import { readBoolean, readInteger, readName, readNumber } from '../../input/values.ts';
 import type { Findings } from '../../input/warning.ts';
+import { decodeText } from '../../json/bounds.ts';
 import { DEFAULT_PARTITION } from '../../limits.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { KV_LIMITS } from '../kv/feature.ts';
@@ -24,9 +25,10 @@ import { priorityOf } from '../pools/priority.ts';
 import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';
 import { JOB_LIMITS, isJobId } from './convention.ts';
-import type { JobItem, JobsCommand } from './feature.ts';
+import type { JobItem, JobStep, JobsCommand } from './feature.ts';
 
 const BODY = new FieldNames(['jobs']);
+const STEP = new FieldNames(['children', 'state', 'onFailure', 'progress', 'leaseId', 'receipt']);
 const FIELDS = new FieldNames([
   'queue',
   'partition',
@@ -36,6 +38,7 @@ const FIELDS = new FieldNames([
   'headers',
   'transactionId',
   'key',
+  'followUp',
   'delayMs',
   'dependsOn',
   'missingDependency',
@@ -62,7 +65,51 @@ export function parseJobs(
   const array = SentObject.at(scanBody(body, bad), BODY)?.source('jobs');
   if (array === undefined || !isArrayAt(array))
     throw bad('"jobs" must be an array: send {"jobs":[{"queue":"…","payload":…}]}');
-  const command = readJobs(array, context);
+  return reviewed(readJobs(array, context), array, findings);
+}
+
+/** Reads the body that ends a step. `holder` is its receipt or lease id. */
+export function parseStep(
+  body: Uint8Array,
+  context: TimersContext,
+  findings: Findings,
+): {
+  readonly command: JobsCommand;
+  readonly step: Omit<JobStep, 'id'>;
+  readonly holder: string;
+} {
+  const sent = SentObject.at(scanBody(body, bad), STEP);
+  const array = sent?.source('children');
+  if (sent === undefined || array === undefined || !isArrayAt(array))
+    throw bad('"children" must be an array: send {"children":[{"queue":"…","payload":…}]}');
+  const holder = sent.get('receipt') ?? sent.get('leaseId');
+  if (typeof holder !== 'string')
+    throw bad('send the "leaseId" or "receipt" of the job\'s message');
+  const onFailure = sent.get('onFailure') ?? 'fail';
+  if (onFailure !== 'fail' && onFailure !== 'continue')
+    throw bad('onFailure must be "fail" or "continue"');
+  const jsonIn = (name: 'state' | 'progress', bytesMax: number): string | undefined => {
+    const json = bytesIn(sent, name);
+    if (json === undefined || json.length <= bytesMax)
+      return json && decodeText(json, 0, json.length);
+    throw new BrokerError(
+      'payload_too_large',
+      `the ${name} of a step may have at most ${bytesMax} bytes as JSON: send a reference to the data`,
+    );
+  };
+  const step = {
+    state: jsonIn('state', JOB_LIMITS.stepStateBytes),
+    progress: jsonIn('progress', JOB_LIMITS.progressBytes),
+    continues: onFailure === 'continue',
+  };
+  return {
+    command: reviewed(readItems(array, context, 'children'), array, findings),
+    step,
+    holder,
+  };
+}
+
+function reviewed(command: JobsCommand, array: JsonSource, findings: Findings): JobsCommand {
   findings.needsReview =
     array.scanner.needsReview ||
     command.items.some(
@@ -73,6 +120,10 @@ export function parseJobs(
 
 /** Reads an array of jobs. */
 export function readJobs(array: JsonSource, context: TimersContext): JobsCommand {
+  return readItems(array, context, 'jobs');
+}
+
+function readItems(array: JsonSource, context: TimersContext, name: string): JobsCommand {
   const { producerSub } = context;
   const { perRequest, dependenciesPerRequest } = JOB_LIMITS;
   const refusal = refuseSub(producerSub);
@@ -89,12 +140,12 @@ export function readJobs(array: JsonSource, context: TimersContext): JobsCommand
   let dependencies = 0;
   for (const source of elements) {
     if (sent?.moveTo(source.start) !== true) sent = SentObject.at(source, FIELDS);
-    if (sent === undefined) throw bad(`jobs[${items.length}] must be an object`);
+    if (sent === undefined) throw bad(`${name}[${items.length}] must be an object`);
     try {
       items.push(readItem(sent, context));
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      throw new BrokerError(error.code, `jobs[${items.length}].${error.message}`);
+      throw new BrokerError(error.code, `${name}[${items.length}].${error.message}`);
     }
     dependencies += items.at(-1)!.dependsOn.length;
     if (dependencies > dependenciesPerRequest) throw tooMany();
@@ -129,8 +180,9 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     group,
     transactionId: keyIn(sent, 'transactionId'),
     key: keyIn(sent, 'key'),
+    ...followUpIn(sent, dependsOn),
     delayUs,
-    priority: priorityOf(sent),
+    priority: priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined),
     dependsOn,
     ...missingDependencyIn(sent),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? 7 * DAY_SECONDS,
@@ -141,7 +193,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   };
 }
 
-function bytesIn(sent: Sent, name: Name): Uint8Array | undefined {
+function bytesIn<N extends string>(sent: SentObject<N>, name: N): Uint8Array | undefined {
   const source = sent.source(name);
   return source?.scanner.bytes.subarray(source.start, source.scanner.skipValue(source.start));
 }
@@ -194,6 +246,18 @@ function missingDependencyIn(sent: Sent): Pick<JobItem, 'missingDependency'> | u
   if (choice === 'refuse') return undefined;
   if (choice === 'fail') return { missingDependency: choice };
   throw bad('missingDependency must be "refuse" or "fail"');
+}
+
+function followUpIn(
+  sent: Sent,
+  dependsOn: readonly string[],
+): Pick<JobItem, 'followUp'> | undefined {
+  const followUp = readBoolean(sent.get('followUp') ?? false);
+  if (followUp === undefined) throw bad('followUp must be true or false');
+  if (!followUp) return undefined;
+  if (keyIn(sent, 'key') === undefined) throw bad('followUp needs a key: set one');
+  if (dependsOn.length > 0) throw bad('followUp cannot be combined with dependsOn: omit one');
+  return { followUp };
 }
 
 function headersIn(

@@ -10,7 +10,7 @@ import { ID_WORDS, MINTED_TXN } from '../../commands/commands.ts';
 import type { BlockSpan, Claim } from '../../commands/outcomes.ts';
 import { partitionIdText, writePartitionNumber } from '../../commands/partition-id.ts';
 import type { Calendar } from '../../features/clock/calendar.ts';
-import { isMarked, writeJobId } from '../../features/jobs/marks.ts';
+import { isMarked, stepAt, writeJobId } from '../../features/jobs/marks.ts';
 import { writeContent } from '../../responses/content.ts';
 import { fragment, isPowerOfTen } from '../../responses/json-writer.ts';
 import type { JsonWriter } from '../../responses/json-writer.ts';
@@ -158,9 +158,10 @@ export class PopMessages {
     writer.raw(DATA);
   }
 
-  #writeContent({ jobs }: Claim, { frames }: OpenSpan, i: number, offset: number): void {
+  #writeContent({ jobs, steps }: Claim, { frames }: OpenSpan, i: number, offset: number): void {
     writeContent(this.#writer, frames, i);
-    if (jobs !== undefined && isMarked(jobs, offset)) writeJobId(this.#writer, frames, i);
+    if (jobs !== undefined && isMarked(jobs, offset))
+      writeJobId(this.#writer, frames, i, stepAt(steps, offset));
   }
 
   #writeOffset(offset: number): void {

@@ -1,7 +1,8 @@
 // Reads, awaits, lists and counts jobs. Every read sees the writes that were acknowledged before it.
 
-import type { FoundJobs } from '@queen-ts/engine/internal';
+import type { AwaitedJob, FoundJobs } from '@queen-ts/engine/internal';
 import {
+  openJobError,
   openSecretBytes,
   readDependencies,
   readJob,
@@ -10,6 +11,7 @@ import {
   readJobsById,
 } from '@queen-ts/engine/internal';
 import { BrokerError, QueryError } from '@queen-ts/protocol';
+import type { PayloadOpener } from '@queen-ts/protocol';
 import { JOB_STATES } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
@@ -97,9 +99,13 @@ async function awaitEnd(
 /** `GET /jobs`. */
 export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
-  const [queue, partition, sentState, after] = ['queue', 'partition', 'state', 'after'].map(
-    (name) => query.text(name) || undefined,
-  );
+  const [queue, partition, parent, sentState, after] = [
+    'queue',
+    'partition',
+    'parent',
+    'state',
+    'after',
+  ].map((name) => query.text(name) || undefined);
   const state = JOB_STATES.find((it) => it === sentState);
   if (state !== sentState)
     throw new QueryError(`query parameter state must be one of ${JOB_STATES.join(', ')}`);
@@ -111,8 +117,10 @@ export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response
         : undefined;
   if (before === undefined)
     throw new QueryError('query parameter after must be the "next" of the previous page');
+  if (parent !== undefined && partition !== undefined)
+    throw new QueryError('the query parameters parent and partition exclude each other: omit one');
   requireReadGrant(edge, queue, partition);
-  const filter = { queue, partition, state, before, limit: queryLimit(query, JOB_PAGE) };
+  const filter = { queue, partition, parent, state, before, limit: queryLimit(query, JOB_PAGE) };
   const { jobs, next } = await readState(edge, (view) => readJobPage(view, filter), 'leader');
   return jobsResponse(edge, jobs, { next: next?.toString() });
 }
@@ -146,19 +154,30 @@ export async function showResults(edge: Edge, exchange: Exchange): Promise<Respo
   if (sent !== undefined && !/^\d{1,4}$/.test(sent))
     throw new QueryError('query parameter from must be 0, or the "next" of the previous page');
   const from = sent === undefined ? undefined : Number(sent);
-  const { jobs, next } = await readState(
+  const { jobs, next, parent, continues } = await readState(
     edge,
     (view) => readDependencies(view, id, from),
     'leader',
   );
+  const { opener } = edge.encryption;
+  const errors = continues ? jobs.map((it) => errorOf(it, opener)) : undefined;
+  const carried = parent && openSecretBytes(parent, 'extra', opener)?.subarray(1, -1);
   function* pieces(): Generator<string | Uint8Array> {
     yield '{"results":[';
-    for (const [i, job] of jobs.entries()) {
-      const result = openSecretBytes(job, 'result', edge.encryption.opener);
+    for (const [i, { job, hasFailed }] of jobs.entries()) {
+      const result = hasFailed ? undefined : openSecretBytes(job!, 'result', opener);
       if (i > 0) yield ',';
       yield result === undefined ? 'null' : partOf(result);
     }
-    yield next === undefined ? ']}' : `],"next":${next}}`;
+    yield ']';
+    if (carried?.length) yield* [',', partOf(carried)];
+    const rest = JSON.stringify({ errors, step: parent?.step, next }).slice(1);
+    yield rest === '}' ? rest : `,${rest}`;
   }
   return pacedJson(edge.clock, pieces());
+}
+
+function errorOf({ id, job, hasFailed }: AwaitedJob, opener: PayloadOpener): object | null {
+  if (job === undefined) return { id, state: 'removed', error: 'it has no record any more' };
+  return hasFailed ? { id, state: job.state, ...openJobError(job, opener) } : null;
 }

@@ -30,6 +30,7 @@ import {
   JobList,
   JobProgressBody,
   JobResults,
+  JobStepBody,
   JobTotals,
   JobsBody,
   JobsById,
@@ -37,6 +38,7 @@ import {
   RemovedJobs,
   RetriedJob,
   SCHEMAS,
+  SubmittedChildren,
   SubmittedJobs,
 } from './schemas.ts';
 import { cancelJob, removeJobs, reportHandler, retryJob, submitHandler } from './writes.ts';
@@ -104,7 +106,7 @@ const ROUTES: readonly RouteRecord[] = [
       },
     },
     errors: [...JOB_STORE_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
-    handler: submitHandler,
+    handler: (edge) => submitHandler(edge, 'jobs'),
   },
   {
     ...READ,
@@ -115,6 +117,7 @@ const ROUTES: readonly RouteRecord[] = [
       QUEUE,
       textFilter('state', `One of ${JOB_STATES.join(', ')}.`),
       textFilter('partition', 'Only the jobs under this partition name.'),
+      textFilter('parent', 'Only the children of this job, from all its steps.'),
       textFilter('after', 'The `next` of the previous page.'),
       {
         name: 'limit',
@@ -131,7 +134,7 @@ const ROUTES: readonly RouteRecord[] = [
       },
       400: BAD_QUERY,
     },
-    errors: JOB_READ_ERRORS,
+    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby'],
     handler: (edge) => (exchange) => listJobs(edge, exchange),
   },
   {
@@ -226,7 +229,7 @@ const ROUTES: readonly RouteRecord[] = [
     ...READ,
     path: `${ONE}/results`,
     id: 'getJobResults',
-    summary: 'Reads the results of the jobs that a job depends on.',
+    summary: "Reads the results of a job's dependencies, or of the children of its latest step.",
     query: [
       {
         name: 'from',
@@ -237,7 +240,7 @@ const ROUTES: readonly RouteRecord[] = [
     ],
     responses: {
       200: {
-        description: 'In the order of `dependsOn`, with null where there is none.',
+        description: 'In the order of `dependsOn` or `children`, with null where there is none.',
         schema: JobResults,
         example: { results: [RESULT] },
       },
@@ -270,14 +273,16 @@ const ROUTES: readonly RouteRecord[] = [
     ...WRITE,
     path: `${ONE}/retry`,
     id: 'retryJob',
-    summary: 'Replays the dead letter of a failed job to its group.',
+    summary: 'Runs a failed job again, or the failed children of a parent.',
+    query: [flagParameter('dependents', 'Also opens the jobs again that have failed with it.')],
     responses: {
       200: {
         description:
-          '`retried` is false if the job has not failed, has no dead letter, or an open job has its key.',
+          '`retried` is false if the job has not failed, has lost its message, has a failed dependency, or an open job has its key.',
         schema: RetriedJob,
         example: { retried: true, job: WAITING },
       },
+      400: BAD_QUERY,
     },
     errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'maintenance', 'job_not_found'],
     handler: (edge) => (exchange) => retryJob(edge, exchange),
@@ -324,6 +329,30 @@ const ROUTES: readonly RouteRecord[] = [
     },
     errors: REPORT_ERRORS,
     handler: (edge) => reportHandler(edge, 'complete'),
+  },
+  {
+    ...WRITE,
+    path: `${ONE}/children`,
+    openTo: 'clients',
+    input: { createsNames: true, unsupported: ['expectedOffset'], reviewsBodyOnDemand: true },
+    id: 'submitJobChildren',
+    summary: 'Ends a step of a job that the caller holds, which then waits for these children.',
+    description:
+      'It takes the place of the ack, and stores all children or none. When they have ended, the job is delivered again with `jobStep`.',
+    body: {
+      schema: JobStepBody,
+      isRequired: true,
+      examples: { one: { leaseId: LEASE_ID, children: [{ queue: 'pages', payload: { n: 1 } }] } },
+    },
+    responses: {
+      201: {
+        description: 'A repeat under the same lease or receipt returns the same children.',
+        schema: SubmittedChildren,
+        example: { children: [{ id: ID, created: true }] },
+      },
+    },
+    errors: [...REPORT_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
+    handler: (edge) => submitHandler(edge, 'children'),
   },
 ];
 

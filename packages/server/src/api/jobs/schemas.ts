@@ -7,6 +7,8 @@ import type { NamedSchemas } from '../route.ts';
 
 const State = z.enum(JOB_STATES);
 
+const countsByState = Object.fromEntries(JOB_STATES.map((state) => [state, Count]));
+
 export const FINISHED_STATES = JOB_STATES.filter((it) => it !== 'waiting' && it !== 'running');
 
 /** A job to submit, on its route or in a transaction. */
@@ -31,6 +33,10 @@ export const JobSubmission = z.object({
     .string()
     .nullish()
     .describe('While the queue has an open job with this key, that job is returned.'),
+  followUp: z
+    .boolean()
+    .nullish()
+    .describe('While a job with its `key` is open, one more run follows, with the newest payload.'),
   delayMs: z.number().nullish(),
   priority: SentPriority,
   dependsOn: z
@@ -87,7 +93,22 @@ export const JobDetail = z
     finishedAt: Microseconds.optional(),
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),
-    waitingFor: z.enum(['delay', 'dependencies', 'result']).optional(),
+    waitingFor: z.enum(['delay', 'dependencies', 'children', 'result']).optional(),
+    step: Count.optional().describe('How many steps it has ended by waiting for children.'),
+    children: z
+      .object({ total: Count, ...countsByState })
+      .optional()
+      .describe('The children of its latest step. One whose record is gone is in no state.'),
+    parent: z.string().optional().describe('The job that has submitted it as a child.'),
+    parentStep: Count.optional().describe('The step of the parent that has submitted it.'),
+    failedWith: z
+      .enum(['dependency', 'child'])
+      .optional()
+      .describe('It has failed only because such a job did not complete.'),
+    hasDependents: z
+      .boolean()
+      .optional()
+      .describe('It has failed, and a dependent job or a parent has waited for it.'),
     resultLost: z
       .boolean()
       .optional()
@@ -124,7 +145,7 @@ export const JobList = z.object({
 });
 
 export const JobTotals = z.object({
-  counts: z.object(Object.fromEntries(JOB_STATES.map((state) => [state, Count]))),
+  counts: z.object(countsByState),
 });
 
 export const JobProgressBody = z.object({
@@ -141,6 +162,19 @@ export const JobProgressBody = z.object({
 
 export const JobCompletionBody = JobProgressBody.extend(jobReport);
 
+export const JobStepBody = JobProgressBody.extend({
+  children: z.array(JobSubmission).max(JOB_LIMITS.perRequest),
+  state: z.unknown().optional().describe('Any JSON value of at most 56 KiB, for the next step.'),
+  onFailure: z
+    .enum(['fail', 'continue'])
+    .nullish()
+    .describe(
+      'With `continue`, the next step gets the errors of failed children. Default: `fail`.',
+    ),
+});
+
+export const SubmittedChildren = z.object({ children: z.array(SubmittedJob) });
+
 export const ChangedJob = z.object({ state: State });
 
 export const CancelledJob = z.object({ cancelled: z.boolean(), job: JobDetail });
@@ -154,14 +188,39 @@ export const RemovedJobs = z.object({
 
 export const JobResults = z.object({
   results: z.array(z.unknown()),
+  stepState: z.unknown().optional().describe('The `state` of the previous step.'),
+  errors: z
+    .array(
+      z
+        .object({
+          id: z.string(),
+          state: State,
+          error: z.string().optional(),
+          errorStack: z.string().optional(),
+        })
+        .nullable(),
+    )
+    .optional()
+    .describe(
+      'After `onFailure: "continue"`: one for each result, and null for a completed child.',
+    ),
+  step: Count.optional().describe('The step that gets these results; absent for step 0.'),
   next: Count.optional().describe('The `from` of the next page; absent on the last.'),
 });
 
 /** The schemas by their names in the OpenAPI document. */
 export const SCHEMAS: NamedSchemas = {
-  requests: { JobSubmission, JobsBody, ReadJobsBody, JobProgressBody, JobCompletionBody },
+  requests: {
+    JobSubmission,
+    JobsBody,
+    ReadJobsBody,
+    JobProgressBody,
+    JobCompletionBody,
+    JobStepBody,
+  },
   responses: {
     SubmittedJobs,
+    SubmittedChildren,
     JobDetail,
     JobsById,
     JobList,

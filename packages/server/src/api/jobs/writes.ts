@@ -3,9 +3,9 @@
 import { assert, parseUuid } from '@queen-ts/base';
 import { readJob } from '@queen-ts/engine/internal';
 import { BrokerError, DEFAULT_TENANT, Findings, QueryError, ZERO_ID } from '@queen-ts/protocol';
-import type { CommandOf, TimersContext } from '@queen-ts/protocol';
-import { JOBS_RIDER, parseJobs, parseReport } from '@queen-ts/protocol/internal';
-import type { JobsCommand } from '@queen-ts/protocol/internal';
+import type { TimersContext } from '@queen-ts/protocol';
+import { JOBS_RIDER, parseJobs, parseReport, parseStep } from '@queen-ts/protocol/internal';
+import type { JobHolder, JobsCommand } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { deadlineIn } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -23,8 +23,8 @@ import { jobJson, jsonOfParts } from './render.ts';
 import type { JsonParts } from './render.ts';
 import { FINISHED_STATES } from './schemas.ts';
 
-/** Creates the handler of `POST /jobs`. Its body holds messages, so it counts against the push budget. */
-export function submitHandler(edge: Edge): Handler {
+/** Creates the handler of `POST /jobs` or `POST /jobs/:id/children`. Its body holds messages, so it counts against the push budget. */
+export function submitHandler(edge: Edge, member: 'jobs' | 'children'): Handler {
   const context: TimersContext = {
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,
@@ -35,10 +35,17 @@ export function submitHandler(edge: Edge): Handler {
     const findings = new Findings();
     findings.needsReview = true;
     let command: JobsCommand;
+    let parsed: ReturnType<typeof parseStep> | undefined;
     try {
-      command = parseJobs(body, withProducer(context, exchange), findings);
+      const own = withProducer(context, exchange);
+      parsed = member === 'children' ? parseStep(body, own, findings) : undefined;
+      command = parsed?.command ?? parseJobs(body, own, findings);
     } finally {
       reportFindings(exchange, findings, body);
+    }
+    if (parsed !== undefined) {
+      const holder = await openHolder(edge, parsed.holder);
+      command = { ...command, step: { ...parsed.step, ...holder, id: jobIdOf(exchange) } };
     }
     const options = requestOptions(edge, {
       exchange,
@@ -50,7 +57,7 @@ export function submitHandler(edge: Edge): Handler {
     assert(outcome.kind === 'jobs', () => `a submit came to ${outcome.kind}`);
     edge.counters.pushMessages += command.items.length;
     const results = command.items.map((_, i) => `{${JOBS_RIDER.render(command, outcome, i)}}`);
-    return jsonOfParts([`{"jobs":[${results.join()}]}`], 201);
+    return jsonOfParts([`{"${member}":[${results.join()}]}`], 201);
   };
   return bodyHandler(edge, submit, edge.pushBudget);
 }
@@ -103,8 +110,23 @@ export async function removeJobs(edge: Edge, exchange: Exchange): Promise<Respon
 /** `POST /jobs/:id/retry`. Only the group that failed gets the message again. */
 export async function retryJob(edge: Edge, exchange: Exchange): Promise<Response> {
   const id = jobIdOf(exchange);
-  // Without a dead letter, the leader may still remember the outcome under the request's idempotency key.
-  const { deadLetter = ZERO_ID } = await readState(edge, (view) => readJob(view, id), 'leader');
+  const dependents = queryOf(exchange).boolean('dependents') === true;
+  const found = await readState(edge, (view) => readJob(view, id), 'leader');
+  // A repeat under an idempotency key must send the same command, so the job's state does not decide.
+  const { retried } =
+    dependents || found.mayKeepMessage
+      ? await submitCommand(edge, { exchange }, { kind: 'retryJob', id, dependents })
+      : await replayJob(edge, exchange, id, found.deadLetter);
+  return jsonOfParts([`{"retried":${retried},"job":`, ...(await currentJob(edge, id)), '}']);
+}
+
+/** Without a dead letter, the leader may still remember the outcome under the request's idempotency key. */
+async function replayJob(
+  edge: Edge,
+  exchange: Exchange,
+  id: string,
+  deadLetter = ZERO_ID,
+): Promise<{ readonly retried: boolean }> {
   const outcome = await submitReplay(
     edge,
     { exchange },
@@ -120,11 +142,7 @@ export async function retryJob(edge: Edge, exchange: Exchange): Promise<Response
   );
   const error = outcome?.push?.errors?.get(0);
   if (error !== undefined) throw new BrokerError(error.code, error.message);
-  return jsonOfParts([
-    `{"retried":${outcome?.result === 'moved'},"job":`,
-    ...(await currentJob(edge, id)),
-    '}',
-  ]);
+  return { retried: outcome?.result === 'moved' };
 }
 
 async function currentJob(edge: Edge, id: string): Promise<JsonParts> {
@@ -152,10 +170,7 @@ export function reportHandler(edge: Edge, action: 'progress' | 'complete'): Hand
 }
 
 /** A text that is neither a lease id nor a genuine receipt holds nothing. */
-async function openHolder(
-  edge: Edge,
-  text: string,
-): Promise<Pick<CommandOf<'changeJob'>, 'leaseId' | 'receipt'>> {
+async function openHolder(edge: Edge, text: string): Promise<JobHolder> {
   const leaseId = parseUuid(text);
   if (leaseId !== undefined) return { leaseId };
   const [opened] = await edge.receipts.open(

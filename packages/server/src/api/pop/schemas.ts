@@ -31,6 +31,10 @@ const PoppedMessage = z.object({
     .string()
     .optional()
     .describe('Only if the message is a job for this group. No producer can set it.'),
+  jobStep: z
+    .int()
+    .optional()
+    .describe('Only for a job whose children have ended: the step to run, from 1.'),
   producerSub: z.string().nullable(),
   createdAt: Microseconds.describe(
     'When the leader accepted the message; the same for all messages of one request.',

@@ -1,4 +1,4 @@
-// Dependencies between jobs. The end of a job only leaves a note, and the leader then tells one waiter at a time. So
+// Dependencies between jobs, which include the children of a step. The end of a job only leaves a note, and the leader then tells one waiter at a time. So
 // neither a wide fan-out nor a long chain prolongs a cycle.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
@@ -7,18 +7,24 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
-import { loadData, storeData } from '../records/data.ts';
+import { hasPipelines, loadData, storeData } from '../records/data.ts';
 import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from '../records/record.ts';
+import {
+  JOB_FLAG,
+  hasFailedWithOther,
+  hasFlag,
+  isOpenState,
+  keepsMessage,
+} from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { endJob, setSide, storeJob, updateJob } from '../records/write.ts';
+import { setSide, storeJob, updateJob } from '../records/write.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
 /** A dependency. Its serial tells it from a later job with the same id. */
-type Dependency = readonly [id: string, serial: number];
+export type Dependency = readonly [id: string, serial: number];
 
 /**
  * Links a new job to its dependencies. Returns it with its blockers, or failed.
@@ -31,23 +37,66 @@ export function withDependencies(
   missing?: ReadonlySet<string>,
 ): Job {
   const jobs = context.state.feature(Jobs);
-  const { tenant, serial } = job;
   const flags = job.flags | JOB_FLAG.DEPENDENT;
-  const list = ids.map((id): Dependency => [id, missing?.has(id) ? 0 : jobs.serialOf(tenant, id)]);
-  const stored = storeData(context, serial, encodeUtf8(JSON.stringify(list)));
-  setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial), stored);
+  const list = ids.map((id): Dependency => [
+    id,
+    missing?.has(id) ? 0 : jobs.serialOf(job.tenant, id),
+  ]);
+  storeList(context, job, SIDE.DEPENDENCIES, list);
   const failed = list.find(([, other]) => hasFailed(jobs, other));
-  if (failed !== undefined) {
-    const error = plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
-    return { ...job, flags, state: 'failed', error };
-  }
+  if (failed === undefined) return { ...job, flags, blockers: link(context, job, list) };
+  const error = plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
+  const blockers = hasPipelines(context.state) ? link(context, job, list) : 0;
+  return { ...job, flags, blockers, state: 'failed', error };
+}
+
+/** Writes a job's list of dependencies or children. */
+export function storeList(
+  context: PlanContext,
+  { tenant, serial }: Job,
+  kind: typeof SIDE.DEPENDENCIES | typeof SIDE.CHILDREN,
+  list: readonly Dependency[],
+): void {
+  const stored = storeData(context, serial, encodeUtf8(JSON.stringify(list)));
+  setSide(context, sideKey(tenant, kind, serial), stored);
+}
+
+/**
+ * Writes the links of a job that has none, and returns the number of its blockers.
+ * @param isAwaited says which dependencies it waits for.
+ */
+export function link(
+  context: PlanContext,
+  { tenant, serial }: Job,
+  list: readonly Dependency[],
+  isAwaited = (other: number): boolean => context.state.feature(Jobs).isPending(other),
+): number {
+  const jobs = context.state.feature(Jobs);
   let blockers = 0;
   for (const other of new Map(list).values()) {
-    const isOpen = jobs.isPending(other);
+    const isOpen = isAwaited(other);
     blockers += Number(isOpen);
-    setSide(context, sideKey(tenant, isOpen ? SIDE.WAITER : SIDE.READER, other, serial), NO_VALUE);
+    if (isOpen || jobs.stateOf(other) !== undefined)
+      setSide(
+        context,
+        sideKey(tenant, isOpen ? SIDE.WAITER : SIDE.READER, other, serial),
+        NO_VALUE,
+      );
   }
-  return { ...job, flags, blockers };
+  return blockers;
+}
+
+/** Removes the links of a job to those that it waits for, or has waited for last. */
+export function unlink(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const { side } = state.feature(Jobs);
+  for (const [, other] of awaitedBy(state, job)) {
+    chargeWork(state, WORK.ROW);
+    for (const kind of [SIDE.WAITER, SIDE.READER]) {
+      const key = sideKey(job.tenant, kind, other, job.serial);
+      if (side.get(key) !== undefined) setSide(context, key);
+    }
+  }
 }
 
 /** Whether a dependency has ended without completing, or is gone. */
@@ -57,38 +106,44 @@ export function hasFailed(jobs: Jobs, serial: number): boolean {
 
 /** Removes the links of a job that has ended while it was waiting, because its dependencies may stay open for long. */
 export function unlinkDependencies(context: PlanContext, job: Job): Job {
-  const { state } = context;
-  const { side } = state.feature(Jobs);
-  for (const [, other] of dependenciesOf(state, job) ?? []) {
-    chargeWork(state, WORK.ROW);
-    for (const kind of [SIDE.WAITER, SIDE.READER]) {
-      const key = sideKey(job.tenant, kind, other, job.serial);
-      if (side.get(key) !== undefined) setSide(context, key);
-    }
-  }
+  unlink(context, job);
   return storeJob(context, job, { ...job, blockers: 0 });
 }
 
-/** The first link by which a dependent may need the result of a job. */
+/** The first link by which a dependent may need the record of a job. */
 export function firstDependentLink(
   jobs: Jobs,
   { state, tenant, serial }: Job,
 ): Uint8Array | undefined {
-  if (state !== 'completed') return undefined;
+  if (isOpenState(state)) return undefined;
   return jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial);
 }
 
 /** Whether the dependent of a link is open, or can be retried. */
-export function mayStillRun(jobs: Jobs, link: Uint8Array): boolean {
-  const dependent = jobs.get(lastNumber(link));
-  return isOpenState(dependent?.state) || Boolean(dependent?.letter);
+export function mayStillRun(jobs: Jobs, edge: Uint8Array): boolean {
+  const dependent = jobs.get(lastNumber(edge));
+  return isOpenState(dependent?.state) || Boolean(dependent?.letter) || keepsMessage(dependent);
 }
 
 /** The dependencies of a job, in their order. */
 export function dependenciesOf(state: State, job: Job): Dependency[] | undefined {
-  if (!hasFlag(job, JOB_FLAG.DEPENDENT)) return undefined;
-  const row = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.DEPENDENCIES, job.serial))!;
-  const value = loadData(state, row.value);
+  return hasFlag(job, JOB_FLAG.DEPENDENT) ? listOf(state, job, SIDE.DEPENDENCIES) : undefined;
+}
+
+/** The children of a job's latest step, or before that its dependencies. */
+export function awaitedBy(state: State, job: Job): Dependency[] {
+  return job.step > 0 ? listOf(state, job, SIDE.CHILDREN) : (dependenciesOf(state, job) ?? []);
+}
+
+/** The first of those that has ended without completing. */
+export function firstFailed(state: State, job: Job): Dependency | undefined {
+  const list = awaitedBy(state, job);
+  chargeWork(state, list.length);
+  return list.find(([, other]) => hasFailed(state.feature(Jobs), other));
+}
+
+function listOf(state: State, { tenant, serial }: Job, kind: string): Dependency[] {
+  const value = loadData(state, state.feature(Jobs).side.get(sideKey(tenant, kind, serial))!.value);
   return JSON.parse(decodeUtf8(value, 0, value.length)!) as Dependency[];
 }
 
@@ -106,18 +161,21 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   if (ended !== undefined && jobs.firstEdge(tenant, SIDE.WAITER, serial) === undefined)
     setSide(context, note.key);
   const waiter = jobs.get(lastNumber(edge));
-  if (waiter === undefined || !isHeldJob(waiter)) return;
-  if (ended !== 'completed')
-    return endJob(
-      context,
-      waiter,
-      'failed',
-      failureOf(decodeUtf8(note.value, 0, note.value.length)!, ended),
-    );
-  setSide(context, sideKey(tenant, SIDE.READER, serial, waiter.serial), NO_VALUE);
-  updateJob(context, waiter, { blockers: waiter.blockers - 1 });
+  if (waiter === undefined || !(isOpenState(waiter.state) || hasFailedWithOther(waiter))) return;
+  if (ended === 'completed' || (ended !== undefined && hasPipelines(context.state)))
+    setSide(context, sideKey(tenant, SIDE.READER, serial, waiter.serial), NO_VALUE);
+  const blockers = waiter.blockers - 1;
+  if (!isOpenState(waiter.state)) storeJob(context, waiter, { ...waiter, blockers });
+  else if (ended === 'completed' || hasFlag(waiter, JOB_FLAG.TOLERANT))
+    updateJob(context, waiter, { blockers });
+  else if (waiter.step > 0)
+    updateJob(context, waiter, { blockers, flags: waiter.flags | JOB_FLAG.CHILD_FAILED });
+  else {
+    const error = plainError(failureOf(decodeUtf8(note.value, 0, note.value.length)!, ended));
+    updateJob(context, waiter, { blockers, state: 'failed', error });
+  }
 }
 
-export function failureOf(id: string, dependency: JobState | undefined): string {
-  return `its dependency ${id} ${dependency === undefined ? 'has no record any more' : `has ended as ${dependency}`}`;
+export function failureOf(id: string, end: JobState | undefined, role = 'dependency'): string {
+  return `its ${role} ${id} ${end === undefined ? 'has no record any more' : `has ended as ${end}`}`;
 }

@@ -6,7 +6,14 @@ import type { JobState } from '@queen-ts/protocol/internal';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';
-import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobTallies, jobsOfView, viewOfJob } from './read.ts';
+import {
+  JOB_PAGE_BYTES,
+  JOB_READ_UNITS,
+  jobTallies,
+  jobsOfView,
+  requireJob,
+  viewOfJob,
+} from './read.ts';
 import type { JobView } from './read.ts';
 import { Jobs } from '../records/state.ts';
 
@@ -18,6 +25,8 @@ export interface JobFilter {
   readonly queue: string | undefined;
   readonly state: JobState | undefined;
   readonly partition: string | undefined;
+  /** Only the children of this job, from all its steps. It replaces `partition`. */
+  readonly parent?: string | undefined;
   readonly limit: number;
   /** Only jobs with a lower serial. */
   readonly before: number;
@@ -72,7 +81,7 @@ export function* readJobPage(
   view: EngineView,
   filter: JobFilter,
 ): Read<{ readonly jobs: JobView[]; readonly next?: number }> {
-  const { queue, state, partition, limit } = filter;
+  const { queue, state, partition, parent, limit } = filter;
   const jobs = jobsOfView(view);
   const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
   const all = jobs.lists.tenants.get(view.scope.tenant);
@@ -86,8 +95,13 @@ export function* readJobPage(
       head: Infinity,
     })),
   );
-  const byEntity =
-    partition === undefined ? undefined : [...(yield* entityRuns(view, partition, queue)).values()];
+  let byEntity: Run[] | undefined;
+  if (parent !== undefined)
+    byEntity = [
+      { index: jobs.lists.byParent, prefix: [requireJob(view, parent).serial], head: Infinity },
+    ];
+  else if (partition !== undefined)
+    byEntity = [...(yield* entityRuns(view, partition, queue)).values()];
   const page: JobView[] = [];
   for (let max = filter.before - 1, bytes = 0, missedUnits = 0; max > 0;) {
     const serial = yield* newest(view, byState, max);

@@ -14,17 +14,20 @@ import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
-import { dependenciesOf } from '../dependencies/links.ts';
-import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
+import { awaitedBy, dependenciesOf, firstDependentLink } from '../dependencies/links.ts';
+import { dataBytes, hasPipelines, loggedBytes, withLoadedData } from '../records/data.ts';
 import { heldMessage } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
   JOB_FLAG,
   awaitsResult,
+  hasFailedWithOther,
   hasFlag,
+  hasMessageRow,
   isHeldJob,
   isPending,
   isResultLost,
+  isSuspended,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import type { JobTally } from '../records/lists.ts';
@@ -34,18 +37,25 @@ import { JOB_BYTES } from '../records/write.ts';
 /** The work of finding and decoding a record. */
 export const JOB_READ_UNITS = 48;
 
+/** The work of finding the state of a record. */
+const STATE_READ_UNITS = 16;
+
 /** A response takes no more jobs once their data has this size. */
 export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
-
-/** The most results of dependencies that a response without pages has. Those of release 0.5.0 were smaller. */
-const UNPAGED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A job as a response shows it. */
 export interface JobView {
   readonly job: Job;
   readonly dependsOn: readonly string[] | undefined;
-  readonly waitingFor: 'delay' | 'dependencies' | 'result' | undefined;
+  readonly waitingFor: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
   readonly resultLost: true | undefined;
+  /** The id of its parent, while that has a record. */
+  readonly parent: string | undefined;
+  /** The children of its latest step: their `total`, and how many records are in each state. */
+  readonly children: Readonly<Record<string, number>> | undefined;
+  readonly failedWith: 'dependency' | 'child' | undefined;
+  /** Whether it has failed, and other jobs have waited for it. */
+  readonly hasDependents: true | undefined;
   readonly sizeBytes: number;
 }
 
@@ -54,14 +64,41 @@ export type JobMessage = SealedPayload &
   Pick<Job, 'queue' | 'partition'> & { readonly headers: Uint8Array };
 
 export function viewOfJob(view: EngineView, job: Job): JobView {
+  const jobs = view.state.feature(Jobs);
   const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
-  const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * (dependsOn?.length ?? 0);
+  const children = job.step === 0 ? undefined : countChildren(view, job);
+  const listed = (dependsOn?.length ?? 0) + (children?.['total'] ?? 0);
+  const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * listed;
   view.keep(sizeBytes - JOB_BYTES);
-  const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
-  const waitingFor = isHeldJob(job) ? cause : awaitsResult(job) ? 'result' : undefined;
   if (loggedBytes(job) > 0) view.charge(BLOCK_READ_UNITS);
-  const resultLost = isResultLost(job) || undefined;
-  return { job: withLoadedData(view.state, job), dependsOn, waitingFor, resultLost, sizeBytes };
+  const link = job.state === 'failed' ? firstDependentLink(jobs, job) : undefined;
+  return {
+    job: withLoadedData(view.state, job),
+    dependsOn,
+    waitingFor: waitOf(job),
+    resultLost: isResultLost(job) || undefined,
+    parent: job.parent === 0 ? undefined : jobs.get(job.parent)?.id,
+    children,
+    failedWith: hasFailedWithOther(job) ? (job.step > 0 ? 'child' : 'dependency') : undefined,
+    hasDependents: link && true,
+    sizeBytes,
+  };
+}
+
+function waitOf(job: Job): JobView['waitingFor'] {
+  if (isHeldJob(job)) return job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
+  return isSuspended(job) ? 'children' : awaitsResult(job) ? 'result' : undefined;
+}
+
+function countChildren(view: EngineView, job: Job): Record<string, number> {
+  const list = awaitedBy(view.state, job);
+  const counts = Object.fromEntries(JOB_STATES.map((it) => [it, 0]));
+  view.charge(list.length * STATE_READ_UNITS);
+  for (const [, serial] of list) {
+    const state = view.state.feature(Jobs).stateOf(serial);
+    if (state !== undefined) counts[state]! += 1;
+  }
+  return { total: list.length, ...counts };
 }
 
 /** Throws `cluster_version` until the broker keeps the records. */
@@ -73,7 +110,8 @@ export function jobsOfView({ state }: EngineView): Jobs {
   );
 }
 
-function requireJob(view: EngineView, id: string): Job {
+/** Throws `job_not_found`. */
+export function requireJob(view: EngineView, id: string): Job {
   jobsOfView(view);
   const job = visibleJob(view.scope, id);
   if (job !== undefined) return job;
@@ -123,7 +161,11 @@ export function* readJob(
   id: string,
   withMessage = false,
 ): Read<
-  JobView & { readonly deadLetter: Id128 | undefined; readonly message: JobMessage | undefined }
+  JobView & {
+    readonly deadLetter: Id128 | undefined;
+    readonly mayKeepMessage: boolean;
+    readonly message: JobMessage | undefined;
+  }
 > {
   if (view.spend(JOB_READ_UNITS)) yield;
   const { state } = view;
@@ -133,11 +175,12 @@ export function* readJob(
     letterRow === 0 || job.state !== 'failed' ? undefined : deadLetterId(state, letterRow);
   const message = withMessage ? messageOf(view, job) : undefined;
   if (message !== undefined) view.keep(message.payload.length + message.headers.length);
-  return { ...viewOfJob(view, job), deadLetter, message };
+  const mayKeepMessage = hasFlag(job, JOB_FLAG.DEPENDENT) && hasPipelines(state);
+  return { ...viewOfJob(view, job), deadLetter, mayKeepMessage, message };
 }
 
 function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefined {
-  if (isHeldJob(job)) {
+  if (hasMessageRow(job)) {
     const { id, queue, partition, group } = job;
     return {
       ...splitContent(heldMessage(state, job).content),
@@ -167,43 +210,6 @@ function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefin
     };
   }
   return undefined;
-}
-
-/**
- * Reads the dependencies of a job with their results: all, or a page from a position on. Its submitter could see them,
- * and has passed their results on to whoever sees the job. Throws `job_not_found` or `too_large`.
- */
-export function* readDependencies(
-  view: EngineView,
-  id: string,
-  from: number | undefined,
-): Read<{ readonly jobs: Job[]; readonly next: number | undefined }> {
-  const list = dependenciesOf(view.state, requireJob(view, id))?.slice(from) ?? [];
-  const get = (serial: number): Job | undefined => jobsOfView(view).get(serial);
-  if (from === undefined) {
-    view.charge(list.length * JOB_READ_UNITS);
-    if (list.reduce((sum, [, it]) => sum + sizeOfData(get(it)?.result), 0) > UNPAGED_BYTES_MAX)
-      throw new BrokerError(
-        'too_large',
-        `the results of the job's dependencies total over ${UNPAGED_BYTES_MAX} bytes: read them in pages with "from", or upgrade the SDK`,
-      );
-  }
-  const jobs: Job[] = [];
-  let bytes = 0;
-  for (const [other, serial] of list) {
-    if (from !== undefined && bytes >= JOB_PAGE_BYTES) return { jobs, next: from + jobs.length };
-    const job = get(serial);
-    if (job === undefined || job.state === 'erased' || isResultLost(job))
-      throw new BrokerError(
-        'job_not_found',
-        `the result of dependency ${other} was lost, erased or deleted, or has expired`,
-      );
-    bytes += dataBytes(job);
-    view.keep(dataBytes(job));
-    jobs.push(withLoadedData(view.state, job));
-    if (view.spend(JOB_READ_UNITS + (loggedBytes(job) && BLOCK_READ_UNITS))) yield;
-  }
-  return { jobs, next: undefined };
 }
 
 /** The tallies that cover the caller's jobs, or those of one queue. */

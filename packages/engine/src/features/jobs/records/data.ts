@@ -23,6 +23,11 @@ export function hasCompactJobs({ clusterVersion }: State): boolean {
   return clusterVersion >= SINCE_VERSION.compactJobs;
 }
 
+/** Whether jobs have steps, and those that fail with a dependency can be retried. */
+export function hasPipelines({ clusterVersion }: State): boolean {
+  return clusterVersion >= SINCE_VERSION.pipelines;
+}
+
 /** What a row keeps for `bytes`. The row must be written in the same entry. */
 export function storeData(context: PlanContext, serial: number, bytes: Uint8Array): Uint8Array {
   const { payload, state } = context;

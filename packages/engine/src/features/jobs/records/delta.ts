@@ -70,7 +70,7 @@ export function encodeChange({ old, job, dueUs }: JobChange, row?: Uint8Array): 
 /** The order is that of {@link withFields}. */
 function writeFields(old: Job, job: Job): void {
   assert(
-    old.id === job.id && old.group === job.group && old.submittedUs === job.submittedUs,
+    old.id === job.id && old.parent === job.parent && old.submittedUs === job.submittedUs,
     'a job changes a field that no effect carries',
   );
   const fields = FIELDS;
@@ -101,6 +101,8 @@ function writeFields(old: Job, job: Job): void {
   fields.data(old.extra, job.extra);
   fields.number(old.rowBytes, job.rowBytes);
   fields.number(old.acker, job.acker);
+  fields.number(old.step, job.step);
+  fields.text(old.group, job.group);
   fields.out.view.setUint32(maskAt, fields.mask, true);
 }
 
@@ -135,7 +137,7 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
     const stored = reader.varint();
     return stored && old.submittedUs - 1 + stored;
   };
-  return {
+  const job = {
     serial: old.serial,
     state,
     flags: number(old.flags),
@@ -168,5 +170,10 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
     rowBytes: number(old.rowBytes ?? 0) || undefined,
     acker: number(old.acker ?? 0) || undefined,
     submitter: old.submitter,
+    step: number(old.step),
+    parent: old.parent,
+    parentStep: old.parentStep,
   };
+  if (isChanged()) job.group = reader.string();
+  return job;
 }

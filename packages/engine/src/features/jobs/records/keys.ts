@@ -20,9 +20,11 @@ export const SIDE = {
   MESSAGE: 'm',
   /** The ids that a job depends on. */
   DEPENDENCIES: 'd',
+  /** The ids of the children of a job's latest step. They count as its dependencies. */
+  CHILDREN: 'k',
   /** A dependency and a job that waits for it. */
   WAITER: 'w',
-  /** A completed dependency and a job that may read its result. */
+  /** A dependency that has ended, and a job that may read its result or be retried with it. */
   READER: 'r',
   /** A dependency that has ended or is gone, and whose waiters are yet to be told. */
   ENDED: 'e',
@@ -46,10 +48,18 @@ export const SIDE = {
   PROVISIONAL: 'p',
   /** A cursor, and the message that a `retry` ack has delayed. */
   RETRY_DELAY: 'b',
+  /** The place of a job that no longer waits for its children, and whose group is yet to go on. */
+  RESUME: 'n',
+  /** A job whose open descendants are yet to be cancelled. */
+  ABORT: 'q',
+  /** A job that was retried, and a failed child that is yet to be. */
+  RETRY: 'y',
+  /** A job that was retried with its dependents, and one whose dependents are yet to be opened again. */
+  REPAIR: 'z',
 } as const;
 
 /** The side rows whose value may be an address in the log. */
-export const DATA_SIDES = [SIDE.MESSAGE, SIDE.DEPENDENCIES] as const;
+export const DATA_SIDES = [SIDE.MESSAGE, SIDE.DEPENDENCIES, SIDE.CHILDREN] as const;
 
 /** Keys are not kept, and a table copies them. */
 const SLAB = new Slab();

@@ -49,6 +49,8 @@ export class JobLists {
   readonly byEntity: SortedRows;
   /** (two hashes of the queue and key, one of the {@link keyScopes}, serial) of open jobs. */
   readonly byKey: SortedRows;
+  /** (serial of the parent, serial). */
+  readonly byParent: SortedRows;
   readonly tenants = new Map<string, TenantJobs>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
   readonly counts = JOB_STATES.map(() => 0);
@@ -63,6 +65,7 @@ export class JobLists {
     this.byState = JOB_STATES.map(() => new SortedRows(2, budget));
     this.byEntity = new SortedRows(3, budget);
     this.byKey = new SortedRows(4, budget);
+    this.byParent = new SortedRows(2, budget);
   }
 
   tallyOf({ tenant, queue }: Pick<Job, 'tenant' | 'queue'>): JobTally | undefined {
@@ -129,6 +132,7 @@ export class JobLists {
     if (to !== undefined) this.#count(either, all, own, to, 1);
     const added = Number(to !== undefined) - Number(from !== undefined);
     if (added !== 0 && !hasFlag(either, JOB_FLAG.TENANT_LISTED)) addTo(all.merged, own.list, added);
+    if (added !== 0 && either.parent !== 0) this.byParent.toggle([either.parent, serial], added);
     if (own.total === 0) all.queues.delete(queue);
     if (all.total === 0) this.tenants.delete(tenant);
     const listed = Number((to ?? 'erased') !== 'erased') - Number((from ?? 'erased') !== 'erased');

@@ -10,7 +10,9 @@ import {
   hasFlag,
   isCancelledJob,
   isPending,
+  isSuspended,
   isWithheld,
+  keepsMessage,
   sharedPlaces,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
@@ -31,6 +33,10 @@ export class PlaceIndex {
   readonly #active: SortedRows;
   /** (partition, offset) of the latter. */
   readonly #withheld: SortedRows;
+  /** (partition, offset, serial) of the jobs that wait for their children. */
+  readonly #suspended: SortedRows;
+  /** (queue, serial) of the failed jobs that keep their message. */
+  readonly #kept: SortedRows;
   /** (partition, offset, 1 if it is a former place, serial) of the other messages of jobs that can still be cancelled. */
   readonly #dormant: SortedRows;
   /** By queue number and group: the active places of jobs for that group. */
@@ -42,6 +48,8 @@ export class PlaceIndex {
     this.#state = state;
     this.#active = new SortedRows(4, budget);
     this.#withheld = new SortedRows(2, budget);
+    this.#suspended = new SortedRows(3, budget);
+    this.#kept = new SortedRows(2, budget);
     this.#dormant = new SortedRows(4, budget);
   }
 
@@ -68,6 +76,18 @@ export class PlaceIndex {
     return this.#withheld.ceiling([partition, offset], 1)?.[1] ?? Infinity;
   }
 
+  /** The first job of a partition from a place on that waits for its children. */
+  suspendedFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
+    if (this.#suspended.count === 0) return undefined;
+    const row = this.#suspended.ceiling([partition, offset], 1);
+    return row && { queue, partition, offset: row[1]!, serial: row[2]! };
+  }
+
+  /** The serials of a queue's oldest failed jobs that keep their message. */
+  firstKept(queue: number, countMax: number): number[] {
+    return this.#kept.firstRows([queue], countMax).map((row: Numbers) => row[1]!);
+  }
+
   /** The first dormant place of a partition from a place on. Its record may be gone. */
   dormantFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
     const row = this.#dormant.ceiling([partition, offset], 1);
@@ -92,10 +112,16 @@ export class PlaceIndex {
   /** Follows the change of a record, in time proportional to the places that change. */
   update(old: Job | undefined, job: Job | undefined): void {
     const [before, after] = [activePlaces(old), activePlaces(job)];
-    const kept = isWithheld(old) === isWithheld(job) ? sharedPlaces(before, after) : 0;
+    const isAlike =
+      isWithheld(old) === isWithheld(job) &&
+      isSuspended(old) === isSuspended(job) &&
+      old?.group === job?.group;
+    const kept = isAlike ? sharedPlaces(before, after) : 0;
     for (let i = kept; i < before.length; i += 1) this.#placeActive(old!, before[i]!, -1);
     for (let i = kept; i < after.length; i += 1) this.#placeActive(job!, after[i]!, 1);
     this.copyCount += Math.max(0, after.length - 1) - Math.max(0, before.length - 1);
+    if (keepsMessage(old)) this.#kept.delete([old!.places[0]!.queue, old!.serial]);
+    if (keepsMessage(job)) this.#kept.add([job!.places[0]!.queue, job!.serial]);
     const [was, is] = [dormantPlaces(old), dormantPlaces(job)];
     const same = sharedPlaces(was, is);
     for (let i = same; i < was.length; i += 1) this.placeDormant(was[i]!, 0, old!.serial, -1);
@@ -117,6 +143,7 @@ export class PlaceIndex {
   #placeActive(job: Job, { queue, partition, offset }: JobPlace, change: number): void {
     this.#active.toggle([queue, partition, offset, job.serial], change);
     if (isWithheld(job)) this.#withheld.toggle([partition, offset], change);
+    if (isSuspended(job)) this.#suspended.toggle([partition, offset, job.serial], change);
     if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealed, queue, change);
     if (job.group !== undefined) this.#countGroup(queue, job.group, change);
     this.count(queue, change);
@@ -138,6 +165,6 @@ function activePlaces(job: Job | undefined): readonly JobPlace[] {
 
 /** A failed job can run again and then be cancelled, and so can one that awaits its result. */
 function dormantPlaces(job: Job | undefined): readonly JobPlace[] {
-  if (job?.state === 'failed') return job.places;
+  if (job?.state === 'failed') return keepsMessage(job) ? NO_PLACES : job.places;
   return job?.state === 'running' && hasFlag(job, JOB_FLAG.ACKED) ? job.places : NO_PLACES;
 }

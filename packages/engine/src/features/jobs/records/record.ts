@@ -34,7 +34,18 @@ export const JOB_FLAG = {
   PARKED: 512,
   /** Its submitter may use only some partitions of its queue. */
   CONFINED: 1024,
+  /** It has ended a step, and its group does not get it until its children have ended. */
+  SUSPENDED: 2048,
+  /** It goes on however its children end. Before its first step, it is the follow-up of a job with its key. */
+  TOLERANT: 4096,
+  /** A child has not completed. The job is about to fail for that, or has. */
+  CHILD_FAILED: 8192,
+  /** It was replayed after the failure of a child, and its failed children are yet to be retried. */
+  RETRYING: 16_384,
 } as const;
+
+/** The flags from this bit on are the job's priority. */
+export const PRIORITY_SHIFT = 15;
 
 /** The first byte of sealed data, with which no JSON starts. */
 export const SEALED = 1;
@@ -75,7 +86,7 @@ export interface Job {
   readonly finishedUs: number;
   readonly updatedUs: number;
   readonly places: readonly JobPlace[];
-  /** Each is JSON, its sealed form, or the address of either. `extra` has the other members of a row that was written through KV. */
+  /** Each is JSON, its sealed form, or the address of either. `extra` has the other members of its KV row, such as `stepState`. */
   readonly progress: Uint8Array | undefined;
   readonly result: Uint8Array | undefined;
   readonly error: Uint8Array | undefined;
@@ -86,6 +97,11 @@ export interface Job {
   readonly acker: number | undefined;
   /** A hash of the subject and grants of its submitter. It is 0 if those had no limits, or before cluster version 7. */
   readonly submitter: number;
+  /** How many steps it has ended by waiting for children. */
+  readonly step: number;
+  /** The serial of the job that has submitted it as a child, or 0, and the step in which it has. */
+  readonly parent: number;
+  readonly parentStep: number;
 }
 
 type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
@@ -129,6 +145,9 @@ export function newJob(
     rowBytes: undefined,
     acker: undefined,
     submitter: 0,
+    step: 0,
+    parent: 0,
+    parentStep: 0,
   };
 }
 
@@ -140,6 +159,26 @@ export function isOpenState(state: JobState | undefined): boolean {
 /** Whether it waits for its delay or its dependencies, outside its partition. */
 export function isHeldJob(job: Job): boolean {
   return job.state === 'waiting' && job.places[0]?.partition === 0;
+}
+
+/** Whether it has failed with a dependency, and keeps its message outside its partition for a retry. */
+export function keepsMessage(job: Job | undefined): boolean {
+  return job?.state === 'failed' && job.places[0]?.partition === 0;
+}
+
+/** Whether it has a `MESSAGE` row. */
+export function hasMessageRow(job: Job | undefined): boolean {
+  return job?.places[0]?.partition === 0;
+}
+
+/** Whether it waits for its children. */
+export function isSuspended(job: Job | undefined): boolean {
+  return job !== undefined && hasFlag(job, JOB_FLAG.SUSPENDED);
+}
+
+/** Whether it has failed with a dependency or a child, so that a retry needs their records. */
+export function hasFailedWithOther(job: Job): boolean {
+  return keepsMessage(job) || (job.state === 'failed' && hasFlag(job, JOB_FLAG.CHILD_FAILED));
 }
 
 /** Whether its message must not be delivered. An erased job keeps its places only if it was withheld before. */
@@ -217,7 +256,7 @@ export function decodeJobHead(value: Uint8Array): Pick<Job, 'state' | 'flags'> {
 
 /** The result is valid until the next call. */
 export function encodeJob(job: Job): Uint8Array {
-  const { submittedUs, rowBytes = 0, acker = 0, submitter } = job;
+  const { submittedUs, rowBytes = 0, acker = 0, submitter, step, parent } = job;
   const out = WRITER;
   out.clear();
   out.u8(JOB_STATES.indexOf(job.state));
@@ -246,9 +285,15 @@ export function encodeJob(job: Job): Uint8Array {
   writeData(out, job.result);
   writeData(out, job.error);
   writeData(out, job.extra);
-  if (rowBytes + acker + submitter > 0) out.varint(rowBytes);
-  if (acker + submitter > 0) out.varint(acker);
-  if (submitter > 0) out.varint(submitter);
+  const isInPipeline = step + parent > 0;
+  if (isInPipeline || rowBytes + acker + submitter > 0) out.varint(rowBytes);
+  if (isInPipeline || acker + submitter > 0) out.varint(acker);
+  if (isInPipeline || submitter > 0) out.varint(submitter);
+  if (isInPipeline) out.varint(step);
+  if (parent > 0) {
+    out.varint(job.serial - parent);
+    out.varint(job.parentStep);
+  }
   return out.written();
 }
 
@@ -288,6 +333,9 @@ export function decodeJob(serial: number, value: Uint8Array): Job {
     rowBytes: readOptional(reader),
     acker: readOptional(reader),
     submitter: readOptional(reader) ?? 0,
+    step: readOptional(reader) ?? 0,
+    parent: serial - (readOptional(reader) ?? serial),
+    parentStep: readOptional(reader) ?? 0,
   };
 }
 

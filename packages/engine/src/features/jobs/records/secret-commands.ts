@@ -27,6 +27,8 @@ function isSecret(state: State, tenant: string, command: Command): boolean {
     return isSecretAck(state, tenant, command);
   if (command.kind === 'changeJob')
     return command.action !== 'cancel' && (isSecretId(state, tenant, command.id) ?? true);
+  if (command.kind === 'jobs')
+    return command.step !== undefined && (isSecretId(state, tenant, command.step.id) ?? true);
   if (command.kind === 'kv' || command.kind === 'kvRead')
     return command.ops.some((op) => isSecretOp(state, tenant, op));
   if (command.kind !== 'transaction') return false;

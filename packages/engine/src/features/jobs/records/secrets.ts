@@ -2,7 +2,10 @@
 // that an ack concerns.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import { BrokerError, SealBindings } from '@queen-ts/protocol';
 import type { PayloadOpener, Refused } from '@queen-ts/protocol';
+import { openPayload } from '@queen-ts/protocol/internal';
+import type { SealedPayload } from '@queen-ts/protocol/internal';
 import type { ErrorText } from '../../../messaging/ack/error-text.ts';
 import { splitStack } from '../../../messaging/ack/error-text.ts';
 import { Routes } from '../../../state/routing/routes.ts';
@@ -44,6 +47,23 @@ export function sealSecret(
   const plain = typeof json === 'string' ? encodeUtf8(json) : json;
   if (cipherOf === undefined) return plain;
   return isSecretJob(state, job) ? cipherOf(job.tenant).seal(plain, bindingOf(job, name)) : plain;
+}
+
+/** A payload, sealed for another transaction id in its partition. Undefined if this node lacks the key. */
+export function sealAgain(
+  state: State,
+  place: Pick<Job, 'tenant' | 'queue' | 'partition'>,
+  message: SealedPayload,
+  transactionId: string,
+): Uint8Array | undefined {
+  const cipher = state.feature(Routes).cipherOf?.(place.tenant);
+  const binding = new SealBindings(place.queue, place.partition).given(encodeUtf8(transactionId));
+  try {
+    return cipher?.seal(openPayload(message, place, cipher.opener), binding);
+  } catch (error) {
+    if (error instanceof BrokerError) return undefined;
+    throw error;
+  }
 }
 
 /** Whether its data is encrypted. That may have begun after its submit. */

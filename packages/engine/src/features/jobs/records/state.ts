@@ -39,9 +39,9 @@ import {
   decodeJobHead,
   encodeJob,
   hasFlag,
+  hasMessageRow,
   hasSealedData,
   isCancelledJob,
-  isHeldJob,
   isOpenState,
   isPending,
   sharedPlaces,
@@ -261,7 +261,7 @@ export class Jobs {
   #countSide(tenant: string, kind: string, row: Row, sign: number): void {
     const { key, value } = row;
     addTo(this.bytesByTenant, tenant, sign * sizeOf(row));
-    if (kind === SIDE.MESSAGE || kind === SIDE.DEPENDENCIES) {
+    if (kind === SIDE.MESSAGE || kind === SIDE.DEPENDENCIES || kind === SIDE.CHILDREN) {
       const job = this.get(lastNumber(key));
       if (job !== undefined) this.lists.tallyOf(job)!.bytes += sign * sizeOf(row);
       this.#countLogged(tenant, sizeInLog(value), sign);
@@ -327,9 +327,9 @@ export class Jobs {
     this.#state.releasedBytes += bytes;
   }
 
-  /** Its held message and its list of dependencies. */
+  /** Its held message, and its lists of dependencies and children. */
   #sideRowsOf(job: Job): Row[] {
-    if (!isHeldJob(job) && !hasFlag(job, JOB_FLAG.DEPENDENT)) return [];
+    if (!hasMessageRow(job) && !hasFlag(job, JOB_FLAG.DEPENDENT) && job.step === 0) return [];
     return DATA_SIDES.flatMap((kind) => this.side.get(sideKey(job.tenant, kind, job.serial)) ?? []);
   }
 }

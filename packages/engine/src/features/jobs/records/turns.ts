@@ -5,11 +5,11 @@ import type { State } from '../../../state/state.ts';
 import { OrderedTable } from '../../../tables/ordered-table.ts';
 import { prefixRange, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
 import { hashOfNames, lastNumber, numbersKey } from './keys.ts';
-import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob } from './record.ts';
+import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isSuspended } from './record.ts';
 import type { Job } from './record.ts';
 
 export class JobTurns {
-  /** By serial: the held jobs that will become due, and the jobs that await their result. */
+  /** By serial: the held jobs that will become due, the jobs that await their result, and the parents that go on. */
   readonly due = new TurnIndex();
   /** By (hash of the partition's name, due time, serial): the `PARKED` jobs that this leader has found no room for. */
   readonly blocked = new TurnIndex();
@@ -82,7 +82,7 @@ export class JobTurns {
 }
 
 function isUrgent(job: Job): boolean {
-  return isHeldJob(job) || awaitsResult(job);
+  return isHeldJob(job) || awaitsResult(job) || isSuspended(job);
 }
 
 function isParked(job: Job): boolean {

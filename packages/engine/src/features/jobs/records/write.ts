@@ -6,17 +6,20 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { KvState } from '../../kv/state.ts';
-import { dataBytes, hasCompactJobs, withStoredData } from './data.ts';
+import { dataBytes, hasCompactJobs, hasPipelines, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
 import { SIDE, numbersKey, serialKey, sideKey } from './keys.ts';
 import {
   JOB_FLAG,
   awaitsResult,
   encodeJob,
+  hasFailedWithOther,
   hasFlag,
+  hasMessageRow,
   isHeldJob,
   isOpenState,
   isPending,
+  isSuspended,
   isWithheld,
 } from './record.ts';
 import type { Job } from './record.ts';
@@ -58,13 +61,17 @@ export function jobExpiryUs(job: Job): number {
 
 function deadlineOf(state: State, job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
+  if (isSuspended(job))
+    return job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED) ? job.updatedUs : Infinity;
   if (hasStaleLinks(state, job)) return job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
 }
 
-/** Whether a job has ended while it was waiting for others. A leader of cluster version 6 would take its deadline for its expiry. */
+/** Whether a job has ended for good while it was waiting for others. A leader of cluster version 6 would take its deadline for its expiry. */
 export function hasStaleLinks(state: State, job: Job): boolean {
-  return job.blockers > 0 && !isHeldJob(job) && hasCompactJobs(state);
+  return (
+    job.blockers > 0 && !isOpenState(job.state) && !hasFailedWithOther(job) && hasCompactJobs(state)
+  );
 }
 
 /** Replaces the current record `old` by `wanted`, or removes it. Returns the record as it is stored. */
@@ -97,7 +104,8 @@ export function storeJob<J extends Job | undefined>(
 function updateSideRows(context: PlanContext, old: Job, job: Job | undefined): void {
   const { state } = context;
   const { serial, tenant, id } = old;
-  if (isHeldJob(old) && !(job && isHeldJob(job)))
+  if (old.step > 0) updateStepRows(context, old, job);
+  if (hasMessageRow(old) && !hasMessageRow(job))
     setSide(context, sideKey(tenant, SIDE.MESSAGE, serial));
   if (job === undefined && hasFlag(old, JOB_FLAG.DEPENDENT))
     setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial));
@@ -108,6 +116,26 @@ function updateSideRows(context: PlanContext, old: Job, job: Job | undefined): v
     (!job && jobs.firstEdge(tenant, SIDE.READER, serial))
   )
     setSide(context, sideKey(tenant, SIDE.ENDED, serial), encodeUtf8(id), state.nowUs);
+}
+
+/** A record may change in the middle of any command, so these rows leave cursors and children to later steps. */
+function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): void {
+  const { serial, tenant } = old;
+  const { nowUs } = context.state;
+  if (job === undefined) setSide(context, sideKey(tenant, SIDE.CHILDREN, serial));
+  for (const { queue, partition, offset } of isSuspended(old) && !isSuspended(job)
+    ? old.places
+    : [])
+    setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
+  const isAbandoned = job
+    ? job.state !== old.state && !['waiting', 'running', 'completed', 'failed'].includes(job.state)
+    : isOpenState(old.state);
+  if (isAbandoned) cancelDescendantsLater(context, old);
+}
+
+/** Schedules the cancellation of a job's open descendants. */
+export function cancelDescendantsLater(context: PlanContext, { tenant, serial }: Job): void {
+  setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(0), context.state.nowUs);
 }
 
 /** Writes a side row, or without a value removes it. */
@@ -146,7 +174,11 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   // A job that opens again leaves its key to the one that has taken it meanwhile.
   if (isOpen && !isOpenState(old.state) && state.feature(Jobs).lists.keyHolders(job).length > 0)
     job.key = undefined;
-  if (!isOpen && isHeldJob(old)) job.places = [];
+  if (!isOpen && hasMessageRow(job) && !(job.state === 'failed' && hasPipelines(state)))
+    job.places = [];
+  if (job.step > 0 && job.state !== 'waiting')
+    job.flags &= ~(JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING);
+  if (job.step > 0 && job.state === 'completed') job.extra = undefined;
   if (old.rowBytes !== undefined)
     job.rowBytes = change.rowBytes ?? Math.max(1, old.rowBytes + dataBytes(job) - dataBytes(old));
   return job;

@@ -48,14 +48,14 @@ export function planJobs(context: PlanContext, command: JobsCommand): JobsOutcom
   return decision.kind === 'refused' ? decision : commitAlone(context, decision);
 }
 
-/** Decides a submit. In a transaction, the refusal of one item is that of all. */
+/** Decides a submit. In a transaction or a step, the refusal of one item is that of all. */
 export function prepareJobs(
   context: PlanContext,
   command: JobsCommand,
   transaction?: TransactionCommand,
 ): PreparedRider<JobsOutcome> | Refused {
-  const isAtomic = transaction !== undefined;
   const admission = new Admission(context, command, transaction);
+  const { isAtomic } = admission;
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
   const refused: JobsOutcome['refused'][number][] = [];
   for (const [position, item] of command.items.entries()) {
@@ -64,7 +64,11 @@ export function prepareJobs(
     admission.refusedIds.add(ids[position]!);
     const { code, message } = refusal;
     if (isAtomic || code === 'encryption_required')
-      return { kind: 'refused', code, message: `jobs[${position}]: ${message}` };
+      return {
+        kind: 'refused',
+        code,
+        message: `${command.step ? 'children' : 'jobs'}[${position}]: ${message}`,
+      };
     refused.push({ position, code, error: message });
   }
   const { growthBytes, bytes, work, partitions } = admission;
@@ -91,6 +95,10 @@ export function prepareJobs(
   );
 }
 
+function mayBeHeld({ delayUs, dependsOn, followUp }: JobItem): boolean {
+  return delayUs + dependsOn.length > 0 || followUp === true;
+}
+
 /** The ids of the jobs whose records a transaction deletes through KV. */
 function deletedIdsOf(transaction: TransactionCommand | undefined): Set<string> {
   const riders = (transaction?.riders ?? []) as readonly Command[];
@@ -113,6 +121,7 @@ class Admission {
   readonly missing = new Map<number, ReadonlySet<string>>();
   readonly refusedIds = new Set<string>();
   readonly submitter: Submitter;
+  readonly isAtomic: boolean;
   /** What the new jobs keep in the log. */
   #loggedBytes = 0;
   readonly #transaction: TransactionCommand | undefined;
@@ -130,10 +139,11 @@ class Admission {
 
   constructor(
     context: PlanContext,
-    { producerSub }: JobsCommand,
+    { producerSub, step }: JobsCommand,
     transaction?: TransactionCommand,
   ) {
     this.submitter = new Submitter(context.scope);
+    this.isAtomic = (transaction ?? step) !== undefined;
     this.#transaction = transaction;
     this.#pushedIds = jobIdsOfPush(transaction?.push);
     this.#deletedIds = deletedIdsOf(transaction);
@@ -166,7 +176,7 @@ class Admission {
     } else {
       const queue = scope.queueNamed(item.queue);
       // The push of any other job finds a duplicate in time, without a second look-up.
-      const checksId = this.#transaction !== undefined || item.delayUs + item.dependsOn.length > 0;
+      const checksId = this.isAtomic || mayBeHeld(item);
       const refusal =
         (checksId ? refuseRememberedId(this.#context, item, id) : undefined) ??
         this.#refuseWait(position, item) ??
@@ -184,7 +194,7 @@ class Admission {
   #lastingJobOfKey(item: JobItem): Job | undefined {
     const { acks = [], settles = [], riders = [] } = this.#transaction ?? {};
     const job =
-      acks.length + settles.length === 0 && riders.length <= 1
+      acks.length + settles.length === 0 && riders.length <= 1 && !item.followUp
         ? this.submitter.jobOfKey(item)
         : undefined;
     return job !== undefined && !mayBeEnding(this.#context.state, job) ? job : undefined;
@@ -304,8 +314,7 @@ class Admission {
       names +
       (key === '' ? 0 : KEY_BYTES) +
       (item.transactionId === undefined ? 0 : sideBytes);
-    if (item.delayUs + dependsOn.length > 0)
-      this.growthBytes += 3 * sideBytes + this.#inMemory(message);
+    if (mayBeHeld(item)) this.growthBytes += 3 * sideBytes + this.#inMemory(message);
     const listBytes = dependsOn.reduce((sum, it) => sum + it.length + LISTED_BYTES, 0);
     this.bytes += listBytes;
     this.growthBytes += dependsOn.length * (sideBytes - LISTED_BYTES) + this.#inMemory(listBytes);

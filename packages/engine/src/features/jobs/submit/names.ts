@@ -69,8 +69,13 @@ export class Submitter {
   }
 
   /** The open job with an item's key: in its partition, of this caller, or of a caller that may use every partition. */
-  jobOfKey({ queue, partition, key }: JobItem): Job | undefined {
-    if (key === undefined) return undefined;
+  jobOfKey(item: JobItem): Job | undefined {
+    if (item.key !== undefined) for (const job of this.jobsOfKey(item)) return job;
+    return undefined;
+  }
+
+  /** That job, and then the others with the key, such as its follow-up. */
+  *jobsOfKey({ queue, partition, key }: JobItem): Generator<Job> {
     const scope = this.#scope;
     const { state, tenant } = scope;
     const jobs = state.feature(Jobs);
@@ -86,11 +91,10 @@ export class Submitter {
       let left = SEARCHED_MAX;
       for (const serial of jobs.lists.withKey(wanted, keyScope)) {
         const job = jobs.get(serial)!;
-        if (mayUseJob(scope, job, 'see')) return job;
+        if (mayUseJob(scope, job, 'see')) yield job;
         chargeWork(state, 1);
         if (--left === 0) break;
       }
     }
-    return undefined;
   }
 }

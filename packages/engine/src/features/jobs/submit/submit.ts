@@ -4,12 +4,15 @@
 import { assert, idPlus } from '@queen-ts/base';
 import { PUSH_STATUS, SEALING, joinContent } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
+import { storedPriority } from '../../../messaging/pools/priorities.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { withDependencies } from '../dependencies/links.ts';
+import { hasPipelines } from '../records/data.ts';
+import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
-import { JOB_FLAG, isOpenState, newJob } from '../records/record.ts';
+import { JOB_FLAG, PRIORITY_SHIFT, isOpenState, newJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { changedJob, keepLink, storeJob } from '../records/write.ts';
@@ -46,6 +49,7 @@ export class Submission {
   readonly #submitter: Submitter;
   readonly #missing: Admitted['missing'];
   readonly #catchUp: CatchUp;
+  readonly #parent: Job | undefined;
   #ready: Entering[] = [];
   /** The ids, keys and transaction ids of `#ready`. An item that names one must find it stored. */
   readonly #names = new Set<string | undefined>();
@@ -60,6 +64,7 @@ export class Submission {
     this.#submitter = submitter;
     this.#missing = missing;
     this.#catchUp = new CatchUp(context);
+    this.#parent = command.step && this.#jobs.find(context.scope.tenant, command.step.id);
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
 
@@ -78,7 +83,12 @@ export class Submission {
       earlier?.isByKey === false
         ? earlier.job
         : ((mayExist ? this.#jobs.find(scope.tenant, id) : undefined) ?? jobOfAlias(scope, item));
-    const known = repeated ?? earlier?.job ?? this.#openJobOfKey(item);
+    const holder = repeated ?? earlier?.job ?? this.#openJobOfKey(item);
+    const { merged, after } =
+      item.followUp && holder !== repeated
+        ? followUp(context, this.#submitter, { id, item, producerSub: this.#command.producerSub })
+        : NO_FOLLOW_UP;
+    const known = after === undefined ? (merged ?? holder) : undefined;
     if (known !== undefined) {
       this.found.push({ position, id: known.id });
       this.#substitutes.set(id, known.id);
@@ -91,8 +101,13 @@ export class Submission {
       item,
     );
     const flags =
-      this.#submitter.flagIn(item.queue) | (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0);
+      this.#submitter.flagIn(item.queue) |
+      (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0) |
+      (after === undefined ? 0 : JOB_FLAG.TOLERANT) |
+      (storedPriority(state, item.priority) << PRIORITY_SHIFT);
     if (flags + this.#submitter.hash > 0) job = { ...job, flags, submitter: this.#submitter.hash };
+    if (this.#parent) job = { ...job, parent: this.#parent.serial, parentStep: this.#parent.step };
+    if (after !== undefined) job = withDependencies(context, job, [after.id]);
     if (item.dependsOn.length > 0)
       job = withDependencies(
         context,
@@ -101,8 +116,8 @@ export class Submission {
         this.#missing.get(position),
       );
     context.quotas.chargeMessages(context, 1);
-    if (job.state === 'failed') this.#store(item, job, {});
-    else if (job.blockers + item.delayUs > 0) {
+    if (job.state === 'failed' && !hasPipelines(state)) this.#store(item, job, {});
+    else if (job.blockers + item.delayUs > 0 || job.state === 'failed') {
       const { producerSub } = this.#command;
       holdMessage(context, job, {
         content: joinContent(item),

@@ -1,0 +1,94 @@
+// The leader's background work on parents: the next step, the failure with a child, and the cancellation of descendants.
+
+import { END_REASON } from '@queen-ts/protocol';
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { fileDeadLetter } from '../../../messaging/dead-letters/file.ts';
+import { appendNotices } from '../../../messaging/dead-letters/notices.ts';
+import { passReserved } from '../../../messaging/dead-letters/pass-reserved.ts';
+import { NO_ATTEMPT, movedTo, readCursor } from '../../../messaging/groups/cursor-row.ts';
+import { endMessage } from '../../../messaging/pop-mode/end-message.ts';
+import { unsettledRun } from '../../../state/handouts.ts';
+import type { GroupAt } from '../../../state/job-events.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import type { Row } from '../../../tables/page.ts';
+import { cancelJob } from '../cancellation/cancel.ts';
+import { CatchUp } from '../catch-up.ts';
+import { failureOf, firstFailed } from '../dependencies/links.ts';
+import { awaitChildrenAgain } from '../dependencies/repair.ts';
+import { groupsAt, isAhead } from '../places.ts';
+import { lastNumber, numbersKey } from '../records/keys.ts';
+import { JOB_FLAG, hasFlag, isOpenState } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { plainError } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
+import { cancelDescendantsLater, setSide, storeJob, updateJob } from '../records/write.ts';
+import { unsuspendedEnd } from './suspension.ts';
+
+/** How long a parent waits for room for its dead letter. */
+const NO_ROOM_WAIT_US = 1_000_000;
+
+/** Handles a waiting parent that is due. */
+export function advanceParent(context: PlanContext, job: Job): void {
+  const { state } = context;
+  if (!hasFlag(job, JOB_FLAG.CHILD_FAILED)) {
+    if (job.blockers > 0) storeJob(context, job, job);
+    else updateJob(context, job, { flags: job.flags & ~JOB_FLAG.SUSPENDED });
+    return;
+  }
+  // The child may have been retried meanwhile.
+  const failed = hasFlag(job, JOB_FLAG.RETRYING) ? undefined : firstFailed(state, job);
+  if (failed === undefined) return awaitChildrenAgain(context, job);
+  if (!context.mayFile) return void storeJob(context, job, job, state.nowUs + NO_ROOM_WAIT_US);
+  const error = failureOf(failed[0], state.feature(Jobs).stateOf(failed[1]), 'child');
+  for (const place of job.places) {
+    const at = groupsAt(state, job, place).find((it) => isReached(state, it, place.offset));
+    if (at !== undefined) return reject(context, at, place.offset, error);
+  }
+  // The claim that reaches its message makes it due again.
+  storeJob(context, job, job, Infinity);
+}
+
+/** Whether a group holds back this waiting parent, and has no earlier message to deliver. */
+function isReached(state: State, at: GroupAt, offset: number): boolean {
+  const { cursors, handouts, partitions } = state;
+  const cursorRow = cursors.find(at.row, at.group.number);
+  if (cursorRow === 0 || !isAhead(state, at, offset)) return false;
+  if (at.group.isPopMode) return handouts.find(cursorRow, offset) !== 0;
+  const next = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(at.row));
+  const isNext = at.group.conflation
+    ? unsuspendedEnd(state, at, [next, offset + 1], 1) === offset
+    : unsettledRun(handouts, cursorRow, next).from === offset;
+  return isNext && cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
+}
+
+/** Ends the message as a worker's `dlq` ack does. */
+function reject(context: PlanContext, at: GroupAt, offset: number, error: string): void {
+  const { state } = context;
+  const { group, row } = at;
+  const cursorRow = state.cursors.find(row, group.number);
+  context.letters.restart();
+  if (group.isPopMode) {
+    const handout = state.handouts.find(cursorRow, offset);
+    endMessage(context, handout, { group, reason: END_REASON.REJECTED, error });
+  } else {
+    const cursor = readCursor(state, cursorRow);
+    const { partition } = cursor;
+    fileDeadLetter(context, { partition, group: group.number, offset, retryCount: 0, error });
+    context.emit({ ...movedTo(cursor, offset + 1), ...NO_ATTEMPT });
+    passReserved(context, { queue: group.queue, group, row, seed: undefined });
+  }
+  appendNotices(context);
+}
+
+/** Handles an `ABORT` row: cancels the next child of its job, and so that child's descendants. */
+export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row): void {
+  const jobs = context.state.feature(Jobs);
+  const serial = jobs.lists.byParent.ceiling([lastNumber(key), lastNumber(value)], 1)?.[1];
+  if (serial === undefined) return setSide(context, key);
+  setSide(context, key, numbersKey(serial + 1), deadlineUs);
+  const child = new CatchUp(context).of(jobs.get(serial)!);
+  if (isOpenState(child.state))
+    cancelJob(context, child, { error: plainError('its parent has ended') });
+  else if (child.step > 0) cancelDescendantsLater(context, child);
+}

@@ -1,0 +1,130 @@
+// Refuses a step whose children could never end. A job waits for its dependencies and children, and in an ordered
+// partition for a waiting parent ahead of it. No such path may lead from a child to the step's job or its ancestors.
+
+import type { Refused } from '@queen-ts/protocol';
+import { shown } from '@queen-ts/protocol';
+import type { JobItem, JobsCommand } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS } from '@queen-ts/protocol/internal';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { GroupState } from '../../../state/queue-state.ts';
+import { WORK, chargeWork } from '../../../state/work.ts';
+import { awaitedBy } from '../dependencies/links.ts';
+import { placeAt, rowNamed } from '../places.ts';
+import { isHeldJob, isJobFor, isOpenState, isSuspended } from '../records/record.ts';
+import type { Job, JobPlace } from '../records/record.ts';
+import { Jobs } from '../records/state.ts';
+import { Submitter, jobOfAlias } from '../submit/names.ts';
+
+/** How many jobs of other pipelines one step looks at. The direct waits of its children are always checked. */
+const VISITS_MAX = 10_000;
+
+/** Call it after the children's admission. `group` runs `parent`. */
+export function refuseDeadlock(
+  context: PlanContext,
+  { items }: JobsCommand,
+  parent: Job,
+  group: GroupState,
+): Refused | undefined {
+  const jobs = context.state.feature(Jobs);
+  const chain = [{ ...parent, group: group.name, runner: group.number }] as Job[];
+  for (let job = jobs.get(parent.parent); job !== undefined; job = jobs.get(job.parent))
+    chain.push(job);
+  if (chain.length > JOB_LIMITS.depth && items.length > 0)
+    return refused(
+      `a job may have ${JOB_LIMITS.depth} ancestors: use more steps in place of deeper children`,
+    );
+  const search = new Search(
+    context,
+    chain.filter((it, i) => i === 0 || isSuspended(it)),
+  );
+  for (const [position, item] of items.entries()) {
+    const found = search.fromItem(item);
+    if (found === undefined) continue;
+    return refused(
+      `children[${position}] could never run, because it would wait for job ${shown(found.id)}, which waits for it: ` +
+        'give it a partition and a key of its own, and no dependency on an ancestor',
+    );
+  }
+  return undefined;
+}
+
+function refused(message: string): Refused {
+  return { kind: 'refused', code: 'bad_request', message };
+}
+
+/** Each method returns the goal that it has reached. */
+class Search {
+  readonly #context: PlanContext;
+  readonly #jobs: Jobs;
+  /** The job of the step, and its waiting ancestors. */
+  readonly #goals: readonly Job[];
+  readonly #submitter: Submitter;
+  readonly #seen = new Set<number>();
+  readonly #open: number[] = [];
+  #visitsLeft = VISITS_MAX;
+
+  constructor(context: PlanContext, goals: readonly Job[]) {
+    this.#context = context;
+    this.#jobs = context.state.feature(Jobs);
+    this.#goals = goals;
+    this.#submitter = new Submitter(context.scope);
+  }
+
+  fromItem(item: JobItem): Job | undefined {
+    const { scope } = this.#context;
+    const serialOf = (id: string): number => this.#jobs.serialOf(scope.tenant, id);
+    const known =
+      (item.id !== undefined && serialOf(item.id)) ||
+      jobOfAlias(scope, item)?.serial ||
+      this.#submitter.jobOfKey(item)?.serial;
+    const awaited = [...(known ? [known] : []), ...item.dependsOn.map(serialOf)];
+    const isNew = !known || item.followUp;
+    let found = this.#add(awaited) ?? (isNew ? this.#behind(item, this.#tailOf(item)) : undefined);
+    while (found === undefined && this.#open.length > 0 && this.#visitsLeft-- > 0)
+      found = this.#fromJob(this.#jobs.get(this.#open.pop()!));
+    return found;
+  }
+
+  #fromJob(job: Job | undefined): Job | undefined {
+    const { state } = this.#context;
+    chargeWork(state, WORK.ROW);
+    if (job === undefined || !isOpenState(job.state)) return undefined;
+    const awaited = job.blockers > 0 ? awaitedBy(state, job).map(([, serial]) => serial) : [];
+    this.#visitsLeft -= awaited.length >> 4;
+    return (
+      this.#add(awaited) ?? this.#behind(job, isHeldJob(job) ? this.#tailOf(job) : job.places[0])
+    );
+  }
+
+  #add(serials: readonly number[]): Job | undefined {
+    for (const serial of serials) {
+      const goal = this.#goals.find((it) => it.serial === serial);
+      if (goal !== undefined) return goal;
+      if (!this.#seen.has(serial)) this.#open.push(serial);
+      this.#seen.add(serial);
+    }
+    return undefined;
+  }
+
+  #tailOf({ queue, partition }: Pick<Job, 'queue' | 'partition'>): JobPlace | undefined {
+    const { state, scope } = this.#context;
+    const known = state.tenants.queuesOf(scope.tenant).get(queue);
+    const row = rowNamed(state, known, partition);
+    return row === 0 ? undefined : placeAt(state, row, Infinity);
+  }
+
+  /** Follows the waits of a message for the jobs ahead of it. */
+  #behind(waiter: Pick<Job, 'group'>, place: JobPlace | undefined): Job | undefined {
+    if (place === undefined) return undefined;
+    const blocks = (job: Job): boolean =>
+      isJobFor(waiter, job.group!) &&
+      this.#context.state.groups.get(job.runner)?.isPopMode !== true;
+    const isAhead = (it: JobPlace): boolean =>
+      it.partition === place.partition && it.offset < place.offset;
+    const goal = this.#goals.find((it) => it.places.some(isAhead) && blocks(it));
+    const first = this.#jobs.places.suspendedFrom({ ...place, offset: 0 });
+    const isBlocked =
+      first !== undefined && isAhead(first) && blocks(this.#jobs.get(first.serial)!);
+    return goal ?? (isBlocked ? this.#add([first.serial]) : undefined);
+  }
+}

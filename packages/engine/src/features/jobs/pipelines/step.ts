@@ -1,0 +1,148 @@
+// Ends a step of a job: stores its children, and gives its message back to wait for them, in one entry.
+
+import { utf8Size } from '@queen-ts/base';
+import type { Refused } from '@queen-ts/protocol';
+import type { JobStep, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
+import { mintedJobId } from '@queen-ts/protocol/internal';
+import { countUnstarted, refund } from '../../../messaging/flow-control/refund.ts';
+import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
+import { admitCost } from '../../../state/cost.ts';
+import type { PreparedRider } from '../../../state/feature-types.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { GroupState } from '../../../state/queue-state.ts';
+import { WORK } from '../../../state/work.ts';
+import { queueHolder } from '../../quotas/holders.ts';
+import { NOT_HELD, holderOf, jobToChange, markOf } from '../change.ts';
+import { awaitedBy, hasFailed, link, storeList, unlink } from '../dependencies/links.ts';
+import type { Dependency } from '../dependencies/links.ts';
+import { retainedRow } from '../places.ts';
+import { SIDE } from '../records/keys.ts';
+import { JOB_FLAG, PRIORITY_SHIFT, isOpenState, isSuspended } from '../records/record.ts';
+import type { Job, JobPlace } from '../records/record.ts';
+import { fitProgress } from '../records/room.ts';
+import { LEADER_LACKS_KEY, lacksKeyFor, sealSecret } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
+import { updateJob } from '../records/write.ts';
+import { prepareJobs } from '../submit/admit.ts';
+import { refuseDeadlock } from './deadlock.ts';
+import { holdSuspended } from './suspension.ts';
+
+/** What the link to a child takes in memory beside its tenant, and what its id takes in the list. */
+const LINK_BYTES = 48;
+const LISTED_BYTES = 88;
+
+/** Plans `POST /jobs/:id/children`. */
+export function planStep(
+  context: PlanContext,
+  sent: JobsCommand,
+  step: JobStep,
+): JobsOutcome | Refused {
+  const { state, scope } = context;
+  const job = jobToChange(context, step.id, 'consume');
+  if ('kind' in job) return job;
+  const isRunnable = isOpenState(job.state) && !isSuspended(job);
+  const group = state.groups.get((isRunnable && holderOf(scope, step, job)) || 0);
+  const place = job.places.find((it) => it.queue === group?.queue.number && retainedRow(state, it));
+  if (place === undefined) return repeatedStep(context, sent, job) ?? notHeld(job);
+  if (lacksKeyFor(state, job)) return LEADER_LACKS_KEY;
+  const priority = job.flags >>> PRIORITY_SHIFT;
+  const items = sent.items.map((it) => ({ ...it, priority: it.priority ?? priority }));
+  const command = { ...sent, items };
+  const submit = prepareJobs(context, command);
+  if (submit.kind === 'refused') return submit;
+  const refusal =
+    refuseDeadlock(context, command, job, group!) ?? refuseRoom(context, job, command, submit);
+  if (refusal !== undefined) return refusal;
+  const outcome = submit.commit();
+  const found = new Map(outcome.found.map(({ position, id }) => [position, id]));
+  const ids = items.map((it, i) => found.get(i) ?? it.id ?? mintedJobId(command.idBase, i));
+  suspend(context, job.serial, group!, step, ids);
+  giveBack(context, group!, place);
+  return outcome;
+}
+
+/** The outcome for a worker that has not received the first one. */
+function repeatedStep(
+  { state }: PlanContext,
+  { items, idBase, step }: JobsCommand,
+  job: Job,
+): JobsOutcome | undefined {
+  if (job.step === 0 || job.state === 'completed' || job.acker !== markOf(step!)) return undefined;
+  const found = awaitedBy(state, job).map(([id], position) => ({ position, id }));
+  return found.length === items.length ? { kind: 'jobs', idBase, found, refused: [] } : undefined;
+}
+
+function notHeld({ state }: Job): Refused {
+  const message = `the job has ended as ${state}, so it takes no children: ack its message`;
+  return isOpenState(state) ? NOT_HELD : { ...NOT_HELD, message };
+}
+
+/** A step finishes work, as a transaction with an ack does, so it may use the reserve. */
+function refuseRoom(
+  context: PlanContext,
+  job: Job,
+  { items, step }: JobsCommand,
+  { cost, growthBytes, growthParts }: PreparedRider<JobsOutcome>,
+): Refused | undefined {
+  const { scope, quotas } = context;
+  const linkBytes = (items.length + 2) * (LINK_BYTES + scope.tenant.length);
+  const dataBytes = items.length * LISTED_BYTES + utf8Size(step!.state ?? '');
+  return (
+    admitCost(context, {
+      bytes: cost.bytes + linkBytes + dataBytes,
+      work: cost.work + items.length * WORK.ROW,
+    }) ??
+    quotas.refuseKvGrowth(context, { rows: 0, bytes: growthBytes + linkBytes + dataBytes }) ??
+    quotas.refuseStateGrowth(context, {
+      bytes: growthBytes + linkBytes,
+      isFinishing: true,
+      parts: () => [...growthParts!(), { holder: queueHolder(scope, job.queue), bytes: linkBytes }],
+    })
+  );
+}
+
+/** From here on, the job belongs to the group that runs it. */
+function suspend(
+  context: PlanContext,
+  serial: number,
+  group: GroupState,
+  step: JobStep,
+  ids: readonly string[],
+): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const job = jobs.get(serial)!;
+  const list = ids.map((id): Dependency => [id, jobs.serialOf(job.tenant, id)]);
+  const isDoomed = !step.continues && list.some(([, child]) => hasFailed(jobs, child));
+  unlink(context, job);
+  storeList(context, job, SIDE.CHILDREN, list);
+  const carried = step.state && `{"stepState":${step.state}}`;
+  updateJob(context, job, {
+    state: 'waiting',
+    flags:
+      (job.flags & ~(JOB_FLAG.TOLERANT | JOB_FLAG.CHILD_FAILED | JOB_FLAG.KV_WORKER)) |
+      JOB_FLAG.SUSPENDED |
+      (step.continues ? JOB_FLAG.TOLERANT : 0) |
+      (isDoomed ? JOB_FLAG.CHILD_FAILED : 0),
+    group: group.name,
+    step: job.step + 1,
+    blockers: link(context, job, list),
+    acker: markOf(step),
+    progress: fitProgress(context, job, step.progress),
+    error: undefined,
+    extra: carried ? sealSecret(state, job, 'extra', carried) : undefined,
+  });
+}
+
+/** Ends the job's delivery. In an ordered group that ends the lease, whose other messages are delivered again. */
+function giveBack(context: PlanContext, group: GroupState, place: JobPlace): void {
+  const { state } = context;
+  const at = { group, row: retainedRow(state, place) };
+  if (group.isPopMode) return void holdSuspended(context, at, place.offset);
+  const cursorRow = state.cursors.find(at.row, group.number);
+  const unstarted = countUnstarted(context, cursorRow, [place.offset]);
+  const next = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(at.row));
+  if (next === place.offset || group.conflation) holdSuspended(context, at, place.offset);
+  else context.emit(released(readCursor(state, cursorRow)));
+  refund(context, cursorRow, unstarted);
+}

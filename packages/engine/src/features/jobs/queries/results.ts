@@ -1,0 +1,78 @@
+// Reads what a job runs with: the results of its dependencies, or of the children of its latest step.
+
+import { BrokerError } from '@queen-ts/protocol';
+import { BLOCK_READ_UNITS } from '../../../state/view.ts';
+import type { EngineView, Read } from '../../../state/view.ts';
+import { awaitedBy } from '../dependencies/links.ts';
+import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
+import { JOB_FLAG, hasFlag, isPending, isResultLost } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobsOfView, requireJob } from './read.ts';
+
+/** The most results that a response without pages has. Those of release 0.5.0 were smaller. */
+const UNPAGED_BYTES_MAX = 64 * 1024 * 1024;
+
+/** A dependency or child. Only a step that continues after failures gets one that `hasFailed`, or has no record. */
+export interface AwaitedJob {
+  readonly id: string;
+  readonly job: Job | undefined;
+  readonly hasFailed: boolean;
+}
+
+/** `parent` is the job itself, if it is past its first step. */
+interface Results {
+  readonly jobs: AwaitedJob[];
+  readonly next: number | undefined;
+  readonly parent: Job | undefined;
+  readonly continues: boolean;
+}
+
+/**
+ * Reads all of them, or a page from a position on. The caller that has named them could see them, and has passed their
+ * results on to whoever sees the job. Throws `job_not_found` or `too_large`.
+ */
+export function* readDependencies(
+  view: EngineView,
+  id: string,
+  from: number | undefined,
+): Read<Results> {
+  const owner = requireJob(view, id);
+  const isParent = owner.step > 0;
+  const isTolerant = hasFlag(owner, JOB_FLAG.TOLERANT);
+  // The submitter of a follow-up has not named the job before it.
+  const list = isTolerant && !isParent ? [] : awaitedBy(view.state, owner).slice(from);
+  const get = (serial: number): Job | undefined => jobsOfView(view).get(serial);
+  if (from === undefined) {
+    view.charge(list.length * JOB_READ_UNITS);
+    if (list.reduce((sum, [, it]) => sum + sizeOfData(get(it)?.result), 0) > UNPAGED_BYTES_MAX)
+      throw new BrokerError(
+        'too_large',
+        `the results of the job's dependencies total over ${UNPAGED_BYTES_MAX} bytes: read them in pages with "from", or upgrade the SDK`,
+      );
+  }
+  const parent = isParent ? withLoadedData(view.state, owner) : undefined;
+  view.keep(isParent ? dataBytes(owner) : 0);
+  const jobs: AwaitedJob[] = [];
+  const found = { jobs, parent, continues: isParent && isTolerant };
+  let bytes = 0;
+  for (const [other, serial] of list) {
+    if (from !== undefined && bytes >= JOB_PAGE_BYTES)
+      return { ...found, next: from + jobs.length };
+    const job = get(serial);
+    const isLost = job === undefined || job.state === 'erased' || isResultLost(job);
+    const hasFailed = isLost || (isParent && (job.state !== 'completed' || isPending(job)));
+    if (hasFailed && !isTolerant)
+      throw new BrokerError(
+        'job_not_found',
+        isLost
+          ? `the result of ${isParent ? 'child' : 'dependency'} ${other} was lost, erased or deleted, or has expired`
+          : `child ${other} has no result: it is ${job.state}`,
+      );
+    jobs.push({ id: other, job: job && withLoadedData(view.state, job), hasFailed });
+    if (job === undefined) continue;
+    bytes += dataBytes(job);
+    view.keep(dataBytes(job));
+    if (view.spend(JOB_READ_UNITS + (loggedBytes(job) && BLOCK_READ_UNITS))) yield;
+  }
+  return { ...found, next: undefined };
+}

@@ -1,0 +1,52 @@
+// A submit with `followUp` whose key an open job has. Its payload must still run, after that job.
+
+import { SEALING, joinContent } from '@queen-ts/protocol';
+import type { JobItem } from '@queen-ts/protocol/internal';
+import { jobTransactionId } from '@queen-ts/protocol/internal';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { JOB_FLAG, hasFlag, isHeldJob } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { sealAgain } from '../records/secrets.ts';
+import { holdMessage } from './message.ts';
+import type { Submitter } from './names.ts';
+
+/** `merged` has got the item's message in place of its own. Or else the item becomes a job that runs `after` another. */
+interface FollowUp {
+  readonly merged?: Job;
+  readonly after?: Job | undefined;
+}
+
+export const NO_FOLLOW_UP: FollowUp = {};
+
+/** Only a job outside its partition can get another message, and only from its own submitter. */
+export function followUp(
+  context: PlanContext,
+  submitter: Submitter,
+  {
+    id,
+    item,
+    producerSub,
+  }: { readonly id: string; readonly item: JobItem; readonly producerSub: string | null },
+): FollowUp {
+  const holders = [...submitter.jobsOfKey(item)].toSorted((a, b) => b.serial - a.serial);
+  const isSealed = item.sealing === SEALING.SEALED;
+  const job = holders.find(
+    (it) =>
+      isHeldJob(it) &&
+      (hasFlag(it, JOB_FLAG.TOLERANT) || !hasFlag(it, JOB_FLAG.DEPENDENT)) &&
+      it.partition === item.partition &&
+      it.group === item.group &&
+      it.submitter === submitter.hash &&
+      hasFlag(it, JOB_FLAG.SEALED) === isSealed,
+  );
+  const transactionId = jobTransactionId(id, item.group);
+  const message = { id, transactionId, payload: item.payload, isEncrypted: true, isMinted: false };
+  const payload =
+    job && isSealed
+      ? sealAgain(context.state, job, message, jobTransactionId(job.id, job.group))
+      : item.payload;
+  if (job === undefined || payload === undefined) return { after: holders[0] };
+  const content = joinContent({ headers: item.headers, payload });
+  holdMessage(context, job, { content, producerSub, priority: item.priority });
+  return { merged: job };
+}

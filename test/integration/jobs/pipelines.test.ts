@@ -1,0 +1,273 @@
+// Steps and children over plain HTTP.
+
+import { describe, expect, it, vi } from 'vitest';
+import { GROUP, start } from './over-http.ts';
+
+const KEY = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
+const child = (id: string, more = {}) => ({ id, queue: 'c', partition: id, payload: id, ...more });
+const idsOf = (messages) =>
+  messages.map((it) => `${it.jobId ?? it.data}${it.jobStep ?? ''}`).join(' ');
+
+async function scene(mode, options = {}, env = {}) {
+  const s = await start(options, mode, env);
+  const step = (message, children, more = {}) =>
+    s.post(`/jobs/${message.jobId}/children`, { leaseId: message.leaseId, children, ...more });
+  const until = (ids: string, states: string) =>
+    vi.waitFor(async () => expect(await s.states(ids)).toBe(states));
+  const next = (query = 'batch=1', queue = 'q') =>
+    vi.waitUntil(async () => (await s.pop(query, queue))[0]);
+  /** Ends the next children. An outcome is a result, or `dlq`. */
+  const finish = async (outcomes) => {
+    for (const [id, outcome] of Object.entries(outcomes)) {
+      const message = await vi.waitUntil(
+        async () =>
+          (await s.get(`/pop/queue/c/partition/${id}?consumerGroup=g&wait=false`)).messages?.[0],
+      );
+      await s.ack(
+        message,
+        outcome === 'dlq' ? { status: 'dlq', error: 'boom' } : { result: outcome },
+      );
+    }
+  };
+  return { ...s, step, until, next, finish };
+}
+
+describe.each(['ordered', 'pop'])('a pipeline in %s mode', (mode) => {
+  it('keeps its place, and runs its next step with the results and the state', async () => {
+    const s = await scene(mode);
+    await s.submit('p', 'later');
+    const first = await s.next();
+    const sent = await s.step(first, [child('a'), child('b')], { state: { n: 1 }, progress: 0.5 });
+    expect(sent).toMatchObject({
+      status: 201,
+      children: [{ id: 'a', created: true }, { id: 'b' }],
+    });
+    await s.clock.advance(3_600_000);
+    const meanwhile = await s.pop();
+    expect(idsOf(meanwhile)).toBe(mode === 'pop' ? 'later' : '');
+    await s.finish({ b: 2 });
+    expect(await s.job('p')).toMatchObject({
+      state: 'waiting',
+      waitingFor: 'children',
+      step: 1,
+      progress: 0.5,
+      children: { total: 2, waiting: 1, completed: 1 },
+    });
+    expect(await s.job('a')).toMatchObject({ parent: 'p', parentStep: 0 });
+    await s.finish({ a: 1 });
+    const second = await s.next();
+    expect(idsOf([second])).toBe('p1');
+    expect(await s.get('/jobs/p/results')).toMatchObject({
+      results: [1, 2],
+      step: 1,
+      stepState: { n: 1 },
+    });
+    await s.step(second, []);
+    const third = await s.next();
+    expect((await s.get('/jobs/p/results')).text).toBe('{"results":[],"step":2}');
+    await s.ack(third, { result: 3 });
+    expect(await s.job('p')).toMatchObject({ state: 'completed', result: 3, step: 2 });
+    expect((await s.get('/jobs?parent=p')).jobs.map(({ id }) => id)).toEqual(['b', 'a']);
+  });
+
+  it('stores its children once, also when the request is repeated', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    const message = await s.next();
+    const unnamed = [{ queue: 'c', payload: 1 }];
+    const [{ id }] = (await s.step(message, unnamed)).children;
+    expect((await s.step(message, unnamed)).children).toEqual([{ id, created: false }]);
+    expect((await s.get('/jobs/counts?queue=c')).counts.waiting).toBe(1);
+    const stranger = { ...message, leaseId: crypto.randomUUID() };
+    expect((await s.step(stranger, unnamed)).code).toBe('job_not_held');
+  });
+
+  it('stores no child if one is refused', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    const refused = await s.step(await s.next(), [child('a'), child('b', { dependsOn: ['x'] })]);
+    expect(refused.text).toContain('children[1]: dependsOn');
+    expect(await s.states('p a')).toBe('running');
+  });
+
+  it.each([
+    ['plain', {}, {}],
+    ['encrypted', { encryptionEnabled: true }, KEY],
+  ])('fails with a child, and a retry runs only the failed ones (%s)', async (_, options, env) => {
+    const s = await scene(mode, options, env);
+    await s.post('/configure', { queue: 'c', options });
+    await s.submit('p', 'later');
+    const children = [child('a'), child('b'), child('c'), child('d', { dependsOn: ['b'] })];
+    await s.step(await s.next(), children, { state: 'kept' });
+    await s.finish({ a: 1, b: 'dlq' });
+    await s.until('p a b c d', 'failed completed failed waiting failed');
+    expect(await s.job('p')).toMatchObject({
+      failedWith: 'child',
+      error: 'its child b has ended as failed',
+    });
+    await s.ack(await s.next());
+    await s.finish({ c: 3 });
+    await s.clock.advance(3 * 86_400_000);
+    expect(await s.post('/jobs/p/retry')).toMatchObject({
+      retried: true,
+      job: { waitingFor: 'children' },
+    });
+    expect(await s.pop()).toEqual([]);
+    await s.finish({ b: 2, d: 4 });
+    expect(await s.next()).toMatchObject({ data: 'p', jobStep: 1 });
+    expect(await s.get('/jobs/p/results')).toMatchObject({
+      results: [1, 2, 3, 4],
+      stepState: 'kept',
+    });
+    expect((await s.job('a')).attempts).toBe(1);
+  });
+
+  it('gets the errors with the results on request', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a'), child('b'), child('c')], { onFailure: 'continue' });
+    await s.finish({ a: 'dlq', b: 2 });
+    await s.post('/jobs/c/cancel');
+    await s.next();
+    await s.send('DELETE', '/jobs?queue=c');
+    expect(await s.get('/jobs/p/results')).toMatchObject({
+      results: [null, 2, null],
+      errors: [{ id: 'a', state: 'failed', error: 'boom' }, null, { id: 'c', state: 'cancelled' }],
+    });
+  });
+
+  it('is repaired from a failed grandchild', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a')]);
+    await s.step(await s.next('batch=1', 'c'), [child('b')]);
+    await s.finish({ b: 'dlq' });
+    await s.until('p a b', 'failed failed failed');
+    expect((await s.job('b')).hasDependents).toBe(true);
+    await s.post('/jobs/b/retry?dependents=true');
+    expect(await s.states('p a b')).toBe('waiting waiting waiting');
+    await s.finish({ b: 1, a: 2 });
+    await s.next();
+    expect((await s.get('/jobs/p/results')).results).toEqual([2]);
+  });
+
+  it.each([
+    ['a cancellation', (s) => s.post('/jobs/p/cancel'), 'cancelled'],
+    ['a purge', (s) => s.post('/resources/queues/q/purge', {}), 'purged'],
+  ])('cancels its descendants after %s, and its partition goes on', async (_, end, state) => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a')]);
+    await s.step(await s.next('batch=1', 'c'), [child('b'), child('c')]);
+    await s.finish({ b: 1 });
+    expect((await end(s)).status).toBe(200);
+    await s.until('p a b c', `${state} cancelled completed cancelled`);
+    await s.submit('later');
+    expect((await s.next()).data).toBe('later');
+  });
+
+  it('goes on waiting after a seek, a repair and a retry of its group', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a')]);
+    for (const [path, body] of [
+      [`${GROUP}/seek`, { timestamp: '2000-01-01T00:00:00Z' }],
+      [`${GROUP}/partitions/Default/repair`, { action: 'retry' }],
+      [`${GROUP}/retry`, {}],
+    ]) {
+      expect((await s.post(path, body)).status, path).toBe(200);
+      expect(await s.pop(), path).toEqual([]);
+    }
+    expect((await s.get(`${GROUP}/partitions/Default/explain`)).text).toContain('"children"');
+    await s.finish({ a: 1 });
+    expect(idsOf([await s.next()])).toBe('p1');
+  });
+
+  it('gives each step its own retries', async () => {
+    const s = await scene(mode, { retryLimit: 1 });
+    await s.submit('p');
+    await s.ack(await s.next(), { status: 'failed' });
+    await s.step(await s.next(), []);
+    await s.ack(await s.next(), { status: 'failed' });
+    expect(idsOf([await s.next()])).toBe('p1');
+  });
+
+  it('belongs to the group that has run its first step', async () => {
+    const s = await scene(mode);
+    await s.submit({ id: 'p', group: undefined });
+    await s.step(await s.next(), [child('a')]);
+    const [copy] = await s.pop('consumerGroup=other');
+    expect(copy.jobId).toBeUndefined();
+    await s.ack(copy);
+    expect(await s.job('p')).toMatchObject({ state: 'waiting', group: 'g' });
+  });
+
+  it('passes its priority on', async () => {
+    const s = await scene(mode);
+    await s.pop('batch=1', 'c');
+    await s.submit({ id: 'p', priority: 5 }, child('x'));
+    await s.step(await s.next(), [child('plain', { priority: 0 }), child('urgent')]);
+    expect((await s.next('batch=1', 'c')).data).toBe('urgent');
+  });
+});
+
+describe('a child that could never run', () => {
+  it.each([
+    ['behind its parent', { queue: 'c', partition: 'a' }],
+    ['behind its grandparent', { queue: 'q', partition: 'Default' }],
+    ['with a dependency on an ancestor', { dependsOn: ['p'] }],
+    ['with the key of an ancestor', { queue: 'q', key: 'k' }],
+    ['with the id of an ancestor', { id: 'p' }],
+    ['with a dependency behind an ancestor', { dependsOn: ['later'] }],
+  ])('is refused %s', async (_, fields) => {
+    const s = await scene('ordered');
+    await s.submit({ id: 'p', key: 'k' }, 'later');
+    await s.step(await s.next(), [child('a')]);
+    const refused = await s.step(await s.next('batch=1', 'c'), [child('b'), child('c', fields)]);
+    expect([refused.status, refused.text]).toEqual([
+      400,
+      expect.stringContaining('children[1] could never run'),
+    ]);
+    expect(await s.states('a b')).toBe('running');
+  });
+
+  it('is refused behind a job of another pipeline that waits for this one', async () => {
+    const s = await scene('ordered');
+    await s.submit({ id: 'p', partition: 'one' }, { id: 'r', partition: 'two' });
+    const [p, r] = [await s.next(), await s.next()];
+    expect((await s.step(p, [child('a', { queue: 'q', partition: r.partition })])).status).toBe(
+      201,
+    );
+    expect((await s.step(r, [child('b', { queue: 'q', partition: p.partition })])).status).toBe(
+      400,
+    );
+  });
+});
+
+it('delivers the unsettled messages before a waiting parent again, and none behind it', async () => {
+  const s = await scene('ordered');
+  await s.submit('before', 'p', 'later');
+  const [, parent] = await s.pop();
+  await s.step(parent, [child('a')]);
+  await s.finish({ a: 'dlq' });
+  const again = await s.pop();
+  expect(idsOf(again)).toBe('before');
+  await s.ack(again[0]);
+  expect((await s.next()).data).toBe('later');
+  expect(await s.states('p')).toBe('failed');
+});
+
+it('runs children behind their parents in pop mode, whatever the caps are', async () => {
+  const s = await scene('pop', {}, { POP_MAX_ENTRIES: 16 });
+  await s.send('PUT', `${GROUP}/mode`, {
+    mode: 'pop',
+    options: { maxInFlight: 2, maxUnsettled: 2 },
+  });
+  const parents = Array.from({ length: 20 }, (_, i) => `p${i}`);
+  await s.submit(...parents);
+  for (const _ of parents) await s.step(await s.next(), [{ queue: 'q', payload: 'child' }]);
+  const forced = await s.send('PUT', `${GROUP}/mode`, { mode: 'ordered', inFlight: 'force' });
+  expect(forced.text).toContain('wait for their children');
+  for (let i = 0; i < 40; i += 1) await s.ack(await s.next(), { result: i });
+  expect((await s.get('/jobs/counts')).counts.completed).toBe(40);
+});
