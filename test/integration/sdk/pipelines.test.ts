@@ -12,9 +12,9 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
   async function scene(handler, page = ({ data }) => data * 2, clientOf = (it) => it.queen) {
     const parts = await start(mode);
     const lost = vi.fn();
-    await parts.queen.queue('pages').each().concurrency(4).consume(page);
-    const consume = async () =>
-      (await clientOf(parts).queue('q').group('g').each().consume(handler)).on('leaseLost', lost);
+    void parts.queen.queue('pages').each().concurrency(4).consume(page);
+    const consume = () =>
+      void clientOf(parts).queue('q').group('g').each().consume(handler).on('leaseLost', lost);
     return { ...parts, lost, consume };
   }
 
@@ -29,7 +29,7 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
     });
     await s.queue().send('m');
     const jobs = await Promise.all(['a', 'p', 'b'].map((it) => s.queue().submit(it)));
-    await s.consume();
+    s.consume();
     expect(await Promise.all(jobs.map((it) => it.result()))).toEqual([
       'a',
       [[], [0, 2, 4], [0, 2]],
@@ -56,7 +56,7 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
       undefined,
       lossy,
     );
-    await s.consume();
+    s.consume();
     const result = (await s.queue().submit(1)).result();
     await vi.waitUntil(async () => (await s.clock.advance(500), lossCount < 0));
     expect(await result).toEqual([0, 2]);
@@ -76,7 +76,7 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
           : waitFor(pages(partition, 2), { onFailure: data }),
       page,
     );
-    await s.consume();
+    s.consume();
     const tolerant = await s.queue().submit('continue');
     expect(await tolerant.result()).toEqual([
       [0, null],
@@ -100,7 +100,7 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
     ],
   ])('fails at once with the error "%s"', async (text, misuse) => {
     const s = await scene((message, { waitFor }) => misuse(waitFor, message));
-    await s.consume();
+    s.consume();
     const job = await s.queue().submit(1);
     await expect(job.result()).rejects.toThrow(text);
     expect((await job.status()).attempts).toBe(1);
@@ -112,7 +112,7 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
       await s.queen.job(jobId).cancel();
       return waitFor(pages('p', 1));
     });
-    await s.consume();
+    s.consume();
     await s.queue().submit(1);
     expect(await (await s.queue().submit('next')).result()).toBe('next');
     await vi.waitUntil(async () => (await s.pending()) === 0);
@@ -124,7 +124,7 @@ it('submit() with followUp runs the newest payload after the running job', async
   const s = await start('ordered');
   const submit = (payload) => s.queue().submit(payload, { key: 'k', followUp: true });
   const later = [];
-  await s
+  void s
     .queue()
     .each()
     .consume(async ({ data }) => {
