@@ -119,10 +119,11 @@ export function firstDependentLink(
   return jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial);
 }
 
-/** Whether the dependent of a link is open, or can be retried. */
+/** Whether the dependent of a link is open, or can be retried. One that failed with a job does not keep that job. */
 export function mayStillRun(jobs: Jobs, edge: Uint8Array): boolean {
   const dependent = jobs.get(lastNumber(edge));
-  return isOpenState(dependent?.state) || Boolean(dependent?.letter) || keepsMessage(dependent);
+  if (keepsMessage(dependent)) return jobs.stateOf(lastNumber(edge, 1)) === 'completed';
+  return isOpenState(dependent?.state) || Boolean(dependent?.letter);
 }
 
 /** The dependencies of a job, in their order. */
