@@ -313,7 +313,7 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     let own;
     // The first pop can decide how a group starts, so Eve pops before Bob has.
     for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
-      if (route.id === 'completeJob') own = await runningJob(eve);
+      if (['completeJob', 'submitJobChildren'].includes(route.id)) own = await runningJob(eve);
       for (const make of makersOf(dice, '', route.schema)) {
         // With all of Bob's names at once, only the grants keep a request from working.
         const texts = dice.chance(0.25) ? textsOf(bob.held, bob.held) : textsOf(own, bob.held);

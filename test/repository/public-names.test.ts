@@ -9,6 +9,8 @@ import { exportsOf } from '../upgrade/surface/exports.ts';
 /** The public names that the next release adds, by entry point. */
 const ADDED: Record<string, string[]> = {
   client: [
+    'Child',
+    'ChildError',
     'JobRemovalOptions',
     'PauseKeyError',
     'Pool',
@@ -21,6 +23,8 @@ const ADDED: Record<string, string[]> = {
     'PoolOverride',
     'PoolOverrideList',
     'StateBudget',
+    'StepEnd',
+    'WaitForOptions',
   ],
 };
 

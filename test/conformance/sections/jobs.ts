@@ -39,6 +39,22 @@ export const JOBS: Section = {
         state: 'completed',
       });
     }),
+    rule(
+      '§29 a job waits for its children, and is delivered again with their results',
+      async (scene) => {
+        const id = await submit(scene);
+        const children = [{ queue: scene.queue, partition: 'child', payload: 2 }];
+        const { leaseId } = await take(scene);
+        await scene.post(`/jobs/${id}/children`, { leaseId, children, state: 'kept' }, 201);
+        await scene.post('/ack', { ...(await take(scene)), result: 3 });
+        expect((await scene.claimLater()).messages).toMatchObject([{ jobId: id, jobStep: 1 }]);
+        expect(await scene.get(`/jobs/${id}/results`)).toEqual({
+          results: [3],
+          stepState: 'kept',
+          step: 1,
+        });
+      },
+    ),
     rule('§29 a failed job is listed, retried and cancelled', async (scene) => {
       const id = await submit(scene);
       await scene.post('/ack', { ...(await take(scene)), status: 'dlq', error: 'no' });

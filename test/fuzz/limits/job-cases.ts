@@ -66,6 +66,28 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
       }),
     }),
   ],
+  submitJobChildren: [
+    limitCase({
+      ...STARTED,
+      limits: {
+        count: { max: 1000, status: 413 },
+        state: { max: 56 * 1024, status: 413 },
+        progress: PROGRESS,
+        key: { max: 512, status: 400 },
+      },
+      body: (scene, sizes) => ({
+        leaseId: scene.message(0).leaseId,
+        state: scene.json(sizes.state),
+        progress: scene.json(sizes.progress),
+        children: times(sizes.count, (i) => ({
+          queue: scene.queue,
+          partition: scene.partition(i),
+          key: scene.text(sizes.key, i),
+          payload: 1,
+        })),
+      }),
+    }),
+  ],
   readJobs: [
     limitCase({
       limits: { count: { max: 1000, status: 400 }, id: { max: 128, status: 400 } },

@@ -312,19 +312,34 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
     post('/jobs', { jobs: [{ ...JOB, id: 'new' }] }),
     post('/jobs', { jobs: [{ ...JOB, dependsOn: ['running'] }] }),
   ],
-  listJobs: [get('/jobs'), get('/jobs?queue=orders'), get('/jobs?partition=work')],
+  listJobs: [
+    get('/jobs'),
+    get('/jobs?queue=orders'),
+    get('/jobs?partition=work'),
+    get('/jobs?parent=running'),
+  ],
   removeJobs: [() => ['DELETE', '/jobs?queue=orders']],
   countJobs: [get('/jobs/counts'), get('/jobs/counts?queue=orders')],
   readJobs: [post('/jobs/read', { ids: ['running'] })],
   getJob: [get('/jobs/running?payload=true')],
   getJobResults: [get('/jobs/running/results')],
   cancelJob: [() => ['POST', '/jobs/running/cancel']],
-  retryJob: [() => ['POST', '/jobs/failed/retry']],
+  retryJob: [
+    () => ['POST', '/jobs/failed/retry'],
+    () => ['POST', '/jobs/failed/retry?dependents=true'],
+  ],
   reportJobProgress: [
     ({ running: { leaseId } }) => ['POST', '/jobs/running/progress', { leaseId, progress: 1 }],
   ],
   completeJob: [
     ({ running: { leaseId } }) => ['POST', '/jobs/running/complete', { leaseId, result: 1 }],
+  ],
+  submitJobChildren: [
+    ({ running: { leaseId } }) => [
+      'POST',
+      '/jobs/running/children',
+      { leaseId, children: [{ ...JOB, partition: 'child' }] },
+    ],
   ],
   writeTimers: [
     post('/timers', [TIMER]),

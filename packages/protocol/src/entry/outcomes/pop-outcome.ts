@@ -2,8 +2,7 @@
 //   u8 flags (1 conflation, 2 conflict, 4 jobs, 8 steps), varint claims, then for each claim:
 //   queue (in the compact form, empty for that of the claim before), partition, varint number, attempt, spans,
 //   then for each span: varint entry, block start, block size, base offset, first, count
-//   With jobs, then for each claim: varint length of its `jobs`, and each as its distance from the one before
-//   With steps, then for each claim: varint length of its `steps`, and each
+//   With jobs or steps, then for each claim: the varint length of that list and its numbers, `jobs` as distances
 
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import type { PopCommand } from '../../commands/commands.ts';

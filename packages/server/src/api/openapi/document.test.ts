@@ -85,6 +85,7 @@ test('a full disk refuses what brings payloads, and nothing else', () => {
     'retryJob',
     'retryMessage',
     'runSchedule',
+    'submitJobChildren',
     'submitJobs',
     'transaction',
     'transactionConditional',

@@ -11,7 +11,15 @@ const OLD = {
 };
 
 /** No change of a job touches these. */
-const FIXED = new Set(['serial', 'tenant', 'id', 'group', 'submittedUs', 'submitter']);
+const FIXED = new Set([
+  'serial',
+  'tenant',
+  'id',
+  'submittedUs',
+  'submitter',
+  'parent',
+  'parentStep',
+]);
 
 function otherValue(name: string) {
   if (name === 'state') return 'failed';
@@ -37,7 +45,7 @@ it.each(Object.keys(OLD).filter((it) => !FIXED.has(it)))(
 );
 
 it('carries a new record and a removal', () => {
-  const job = { ...OLD, submitter: 2 ** 51 };
+  const job = { ...OLD, submitter: 2 ** 51, step: 2, parent: submittedUs, parentStep: 1 };
   const added = { old: undefined, job, dueUs: undefined };
   expect(decodeChange(encodeChange(added, encodeJob(job)), () => undefined)).toEqual(added);
   const removed = { old: job, job: undefined, dueUs: undefined };
