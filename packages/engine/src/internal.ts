@@ -106,6 +106,8 @@ export {
   readJobTotals,
 } from './features/jobs/queries/read.ts';
 export { readMissedTime } from './legacy/job-kv-view/index.ts';
+export { readWatchedJob } from './features/jobs/queries/watched.ts';
+export type { WatchedJob } from './features/jobs/queries/watched.ts';
 export { readDependencies } from './features/jobs/queries/results.ts';
 export type { AwaitedJob } from './features/jobs/queries/results.ts';
 export { readJobPage } from './features/jobs/queries/list.ts';

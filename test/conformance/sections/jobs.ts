@@ -33,6 +33,9 @@ export const JOBS: Section = {
         progress: 1,
         result: [7],
       });
+      expect((await scene.send('GET', `/jobs/${id}/watch`)).text).toMatch(
+        /^data: .*"result":\[7]}\n\nevent: end$/m,
+      );
       const { leaseId } = await take(scene);
       expect(await scene.get(`/jobs/${next}/results`)).toEqual({ results: [[7]] });
       expect(await scene.post(`/jobs/${next}/complete`, { leaseId, result: 8 })).toEqual({

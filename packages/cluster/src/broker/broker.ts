@@ -84,8 +84,13 @@ export interface AppendMark {
 }
 
 /** What a waiting read has seen of a partition, of a lane of a topic, or of the whole log; or the serials of open jobs, as its only mark. */
-export type WaitMark =
-  AppendMark | LaneMark | { readonly nextIndex: number } | { readonly jobs: readonly number[] };
+export type WaitMark = AppendMark | LaneMark | { readonly nextIndex: number } | JobMark;
+
+/** The end of one of these jobs, by serial. With `anyChange`, also a change of one or of its children. */
+export interface JobMark {
+  readonly jobs: readonly number[];
+  readonly anyChange?: boolean;
+}
 
 /** How long to wait. */
 export interface WaitOptions {

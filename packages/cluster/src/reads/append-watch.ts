@@ -62,9 +62,10 @@ export class AppendWatch {
     if (options.signal.aborted || options.waitUs <= 0) return false;
     const now = view();
     if (hasHandedOver(now)) throw handedOver();
-    const jobs = marks.find((mark) => 'jobs' in mark)?.jobs;
-    const waits = jobs === undefined ? this.#waits : this.#jobWaits;
-    const weight = jobs === undefined ? marks.length : Math.ceil(jobs.length / JOBS_PER_PARTITION);
+    const jobMark = marks.find((mark) => 'jobs' in mark);
+    const waits = jobMark === undefined ? this.#waits : this.#jobWaits;
+    const weight =
+      jobMark === undefined ? marks.length : Math.ceil(jobMark.jobs.length / JOBS_PER_PARTITION);
     if (!this.#watched.fits(options.caller, weight)) throw tooManyWaits();
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const hasUnknown = marks.some((mark) => 'partition' in mark && mark.partition === 0);
@@ -73,7 +74,7 @@ export class AppendWatch {
       created: hasUnknown && now !== undefined ? partitionsCreated(now) : undefined,
       end: (isChanged) => {
         if (!waits.delete(wait)) return;
-        if (jobs !== undefined) this.#jobs.remove(jobs, wake);
+        if (jobMark !== undefined) this.#jobs.remove(jobMark, wake);
         this.#watched.giveBack(options.caller, weight);
         cancel();
         options.signal.removeEventListener('abort', giveUp);
@@ -86,8 +87,8 @@ export class AppendWatch {
     options.signal.addEventListener('abort', giveUp, { once: true });
     waits.add(wait);
     this.#watched.take(options.caller, weight);
-    if (jobs === undefined) this.changed();
-    else this.#jobs.add(now, jobs, wake);
+    if (jobMark === undefined) this.changed();
+    else this.#jobs.add(now, jobMark, wake);
     return promise;
   }
 

@@ -1,33 +1,38 @@
-// Wakes the reads that wait for jobs. The engine names each job that ends, on every member, so a wait costs
+// Wakes the reads that wait for jobs. The engine names each job that changes or ends, on every member, so a wait costs
 // nothing until then.
 
 import type { EngineView } from '@queen-ts/engine';
 import { Jobs } from '@queen-ts/engine/internal';
+import type { JobMark } from '../broker/broker.ts';
 
 type Wake = () => void;
+type Waits = Map<number, Set<Wake>>;
 
 export class JobWatch {
-  readonly #waits = new Map<number, Set<Wake>>();
+  readonly #ends: Waits = new Map();
+  readonly #changes: Waits = new Map();
   /** Weak, because a state that was replaced must be freed. */
   readonly #followed = new WeakSet<Jobs>();
 
   get isEmpty(): boolean {
-    return this.#waits.size === 0;
+    return this.#ends.size + this.#changes.size === 0;
   }
 
-  /** Calls `wake` when one of the jobs is not open, which may be at once. */
-  add(view: EngineView | undefined, serials: readonly number[], wake: Wake): void {
+  /** Calls `wake` when the mark is reached, which may be at once. */
+  add(view: EngineView | undefined, { jobs: serials, anyChange }: JobMark, wake: Wake): void {
     this.follow(view);
     const jobs = view?.state.feature(Jobs);
     if (!serials.every((serial) => jobs?.isPending(serial))) return wake();
+    const waits = anyChange ? this.#changes : this.#ends;
     for (const serial of serials)
-      this.#waits.set(serial, (this.#waits.get(serial) ?? new Set<Wake>()).add(wake));
+      waits.set(serial, (waits.get(serial) ?? new Set<Wake>()).add(wake));
   }
 
-  remove(serials: readonly number[], wake: Wake): void {
+  remove({ jobs: serials, anyChange }: JobMark, wake: Wake): void {
+    const waits = anyChange ? this.#changes : this.#ends;
     for (const serial of serials) {
-      const waits = this.#waits.get(serial);
-      if (waits?.delete(wake) === true && waits.size === 0) this.#waits.delete(serial);
+      const own = waits.get(serial);
+      if (own?.delete(wake) === true && own.size === 0) waits.delete(serial);
     }
   }
 
@@ -36,7 +41,17 @@ export class JobWatch {
     const jobs = view?.state.feature(Jobs);
     if (jobs === undefined || this.#followed.has(jobs)) return;
     this.#followed.add(jobs);
-    jobs.onEnded = (serial) => this.#waits.get(serial)?.forEach((wake) => wake());
-    for (const serial of this.#waits.keys()) jobs.onEnded(serial);
+    jobs.onEnded = (serial) => wakeAll(this.#ends, serial);
+    jobs.onChanged = (serial, parent) => {
+      if (this.#changes.size === 0) return;
+      wakeAll(this.#changes, serial);
+      wakeAll(this.#changes, parent);
+    };
+    for (const waits of [this.#ends, this.#changes])
+      for (const serial of waits.keys()) wakeAll(waits, serial);
   }
+}
+
+function wakeAll(waits: Waits, serial: number): void {
+  waits.get(serial)?.forEach((wake) => wake());
 }

@@ -26,7 +26,7 @@ test.each(CHECKED)('$id', async ({ method, path, query = [], body }) => {
   const { admin, send } = engineEdge();
   admin.transfer = () => Promise.resolve({ ok: false, refusal: 'notVoter' });
   const required = query.filter(({ isRequired }) => isRequired).map(({ name }) => `${name}=q`);
-  if (path.includes('/watch/')) required.push('wait=false');
+  if (path.includes('/watch')) required.push('wait=false');
   const [example] = Object.values(body?.examples ?? {});
   read.clear();
   await send(

@@ -323,6 +323,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   readJobs: [post('/jobs/read', { ids: ['running'] })],
   getJob: [get('/jobs/running?payload=true')],
   getJobResults: [get('/jobs/running/results')],
+  watchJob: [get('/jobs/running/watch?wait=false')],
   cancelJob: [() => ['POST', '/jobs/running/cancel']],
   retryJob: [
     () => ['POST', '/jobs/failed/retry'],

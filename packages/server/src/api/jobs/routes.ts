@@ -11,7 +11,9 @@ import {
   flagParameter,
   textFilter,
 } from '../../http/operation.ts';
+import { EVENT_STREAM } from '../../http/watch/event-source.ts';
 import type { Feature, RouteRecord } from '../route.ts';
+import { TOKEN_PARAMETER } from '../watch/stream.ts';
 import {
   JOB_PAGE,
   JOB_WAIT_MS,
@@ -41,6 +43,7 @@ import {
   SubmittedChildren,
   SubmittedJobs,
 } from './schemas.ts';
+import { watchJob } from './watch.ts';
 import { cancelJob, removeJobs, reportHandler, retryJob, submitHandler } from './writes.ts';
 
 const PATH = '/api/v1/jobs';
@@ -248,6 +251,28 @@ const ROUTES: readonly RouteRecord[] = [
     },
     errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby', 'too_large'],
     handler: (edge) => (exchange) => showResults(edge, exchange),
+  },
+  {
+    ...READ,
+    path: `${ONE}/watch`,
+    id: 'watchJob',
+    summary: 'Sends the status of a job as server-sent events, until its end.',
+    countsOwnResponse: true,
+    query: [
+      TOKEN_PARAMETER,
+      flagParameter('wait', 'With `false`, the response ends after the current status.', true),
+    ],
+    responses: {
+      200: {
+        description: 'An unnamed event for each new status, and the event `end` after the last.',
+        contentType: EVENT_STREAM,
+        example: `id: open\ndata: ${JSON.stringify(WAITING)}\n\n`,
+      },
+      204: { description: '`Last-Event-ID` names the end of the job, so an `EventSource` stops.' },
+      400: BAD_QUERY,
+    },
+    errors: [...JOB_READ_ERRORS, 'job_not_found', 'overloaded', 'standby'],
+    handler: (edge) => (exchange) => watchJob(edge, exchange),
   },
   {
     ...WRITE,

@@ -3,6 +3,7 @@
 import { BAD_QUERY, flagParameter, KEY_ERRORS, READ_ERRORS } from '../../http/operation.ts';
 import { EVENT_STREAM } from '../../http/watch/event-source.ts';
 import type { HotFeature, HotRouteRecord } from '../route.ts';
+import { TOKEN_PARAMETER } from './stream.ts';
 import { watch } from './watch.ts';
 
 const WATCH: HotRouteRecord = {
@@ -30,11 +31,7 @@ const WATCH: HotRouteRecord = {
       description: 'Resumes after the event with this id. `Last-Event-ID` wins over it.',
       schema: { type: 'string' },
     },
-    {
-      name: 'access_token',
-      description: 'A client token, for an `EventSource`, which cannot send `Authorization`.',
-      schema: { type: 'string' },
-    },
+    TOKEN_PARAMETER,
     flagParameter('wait', 'With `false`, the response ends after the newest message.', true),
   ],
   responses: {

@@ -1,6 +1,5 @@
 // GET /api/v1/watch/queue/:queue/partition/:partition (wire contract §11.4).
 
-import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import {
   BrokerError,
   DEFAULT_TENANT,
@@ -10,18 +9,17 @@ import {
   shown,
 } from '@queen-ts/protocol';
 import { handedOver } from '@queen-ts/protocol/internal';
-import { PassThrough } from 'node:stream';
 import type { HotEdge } from '../../edge.ts';
-import { requestHeader, socketSides } from '../../http/exchange.ts';
+import { requestHeader } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { isEventSource, STREAM_HEADERS } from '../../http/watch/event-source.ts';
 import { watchKey } from '../../http/watch/source.ts';
 import type { Position } from '../../http/watch/source.ts';
-import { webStreamOf } from '../../system/web-stream.ts';
 import { queryOf, refuseLongNames } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
+import { expiryUsOf, streamResponse } from './stream.ts';
 
 const SEGMENT = { QUEUE: 4, PARTITION: 6 } as const;
 
@@ -46,24 +44,11 @@ export async function watch(edge: HotEdge, exchange: Exchange): Promise<Response
     waits,
     isEventSource: isEventSource(exchange),
     session,
-    untilUs: session ? Infinity : await expiryUsOf(edge, exchange),
+    untilUs: await expiryUsOf(edge, exchange),
   };
   const first = await edge.watchers.firstPage({ key, ...position }, edge.caller);
   if (waits && first.isHandedOver) throw handedOver();
-  const sides = socketSides(exchange);
-  if (sides === undefined) {
-    const sink = new PassThrough();
-    const { signal } = exchange.req.raw;
-    if (signal.aborted) sink.destroy();
-    signal.addEventListener('abort', () => sink.destroy(), { once: true });
-    edge.watchers.add({ ...common, sink }, first);
-    return new Response(webStreamOf(sink), { headers: STREAM_HEADERS });
-  }
-  const streams = waits ? exchange.env.waits?.streams : undefined;
-  const sink =
-    streams?.begin(sides, STREAM_HEADERS) ?? sides.outgoing.writeHead(200, STREAM_HEADERS);
-  edge.watchers.add({ ...common, sink }, first);
-  return RESPONSE_ALREADY_SENT;
+  return streamResponse(exchange, waits, (sink) => edge.watchers.add({ ...common, sink }, first));
 }
 
 /** A browser repeats the URL when it reconnects, so the header wins. */
@@ -84,12 +69,4 @@ function positionOf(offset = '', lastEventId = ''): Position {
   const message =
     '?after= and Last-Event-ID must be the id of an event: to begin at an offset, send ?offset= instead';
   throw new BrokerError('bad_request', message);
-}
-
-/** When the request's JWT stops being accepted, on the wall clock. */
-async function expiryUsOf({ accessControl, config }: HotEdge, exchange: Exchange): Promise<number> {
-  if (config.jwt === undefined || requestHeader(exchange, 'authorization') === undefined)
-    return Infinity;
-  const { expiresAtSeconds } = await accessControl.identify(exchange);
-  return (expiresAtSeconds + config.jwt.clockSkewSeconds) * 1e6;
 }

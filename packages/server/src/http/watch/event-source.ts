@@ -14,6 +14,12 @@ export const STREAM_HEADERS = {
   'X-Accel-Buffering': 'no',
 };
 
+/** Well within the 60 s after which nginx and many load balancers close a silent connection. */
+export const HEARTBEAT_SECONDS = 30;
+export const HEARTBEAT = Buffer.from(':\n\n');
+
+const WATCH_PATH = /^\/api\/v1\/(?:watch\/|jobs\/[^/]+\/watch$)/;
+
 /** Whether a request is an endless watch by an `EventSource`. The SDK does not send this `Accept` header. */
 export function isEventSource(exchange: Exchange): boolean {
   if (requestHeader(exchange, 'accept')?.includes(EVENT_STREAM) !== true) return false;
@@ -35,6 +41,6 @@ export function reconnectLater(code: ErrorCode, seconds: number): Response {
 
 function watchQuery(exchange: Exchange): URLSearchParams | undefined {
   const { method, path } = exchange.req;
-  const isWatch = method === 'GET' && path.startsWith('/api/v1/watch/');
+  const isWatch = method === 'GET' && WATCH_PATH.test(path);
   return isWatch ? new URLSearchParams(rawQuery(exchange)) : undefined;
 }

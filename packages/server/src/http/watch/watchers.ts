@@ -8,6 +8,7 @@ import { BrokerError } from '@queen-ts/protocol';
 import type { Writable } from 'node:stream';
 import type { ClientSession } from '../request/principal.ts';
 import { LARGE_BODY_BYTES } from '../response/responses.ts';
+import { HEARTBEAT, HEARTBEAT_SECONDS } from './event-source.ts';
 import type { Page, PageFailure, PageRequest, Position, WatchSource } from './source.ts';
 
 /** Pages that connections have not taken. Beyond it, the caller with the most loses the watchers that have waited longest. */
@@ -15,9 +16,7 @@ export const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 const REQUESTS_PER_READ = 256;
 
 const TICK_MS = 1000;
-/** Well within the 60 s after which nginx and many load balancers close a silent connection. */
-const HEARTBEAT_TICKS = 30;
-const HEARTBEAT = Buffer.from(':\n\n');
+const HEARTBEAT_TICKS = (HEARTBEAT_SECONDS * 1000) / TICK_MS;
 
 /** After these a read is tried again, as the node is only changing its leader or catching up. */
 const PASSING: ReadonlySet<string> = new Set(['retry', 'timeout', 'overloaded']);

@@ -81,6 +81,8 @@ export class Jobs {
   largestBytes = 0;
   /** Told of each job that ends or is removed, while clients wait. It must not change the state. */
   onEnded: ((serial: number) => void) | undefined = undefined;
+  /** The same for every change. `parent` is 0 for a job without one. */
+  onChanged: ((serial: number, parent: number) => void) | undefined = undefined;
   /** The change that the leader emits next, with the new row, so that it need not decode its own effect. */
   planned: (JobChange & { readonly row: Uint8Array | undefined }) | undefined = undefined;
   readonly #recent = new RecentJobs();
@@ -200,6 +202,7 @@ export class Jobs {
     this.#index(old, job, before);
     this.turns.update(old, job, dueUs);
     if (job === undefined || job.state === 'erased') this.#state.releases += 1;
+    this.onChanged?.(serial, (job ?? old)!.parent);
     if (!isPending(job)) this.onEnded?.(serial);
     if (job === undefined) return;
     const kv = this.#state.feature(KvState);
