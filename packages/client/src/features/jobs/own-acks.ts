@@ -22,7 +22,7 @@ export function isJobMessage(target: AckTarget): boolean {
   return (originalTransactionId ?? transactionId)?.startsWith(JOB_PREFIX) === true;
 }
 
-/** The job that a message is or claims to be, for the group that got it. Only `jobId` proves it. */
+/** The message's job id, if it is or claims to be a job for the receiving group. Only `jobId` proves the claim. */
 export function namedJobOf(message: Message): string | undefined {
   if (message.jobId !== undefined) return message.jobId;
   const transactionId = message.originalTransactionId ?? message.transactionId;
