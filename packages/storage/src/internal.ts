@@ -8,7 +8,7 @@ export { SEGMENT_REMEDY } from './errors.ts';
 export { openSyncable } from './files.ts';
 export { SMALL_WRITE_BUFFER_BYTES } from './log/log-database.ts';
 export { serveLog } from './log/thread/serve-log.ts';
-export { serveStore } from './messages/jobs/store-thread.ts';
+export { serveStore } from './messages/segment-work/store-thread.ts';
 export { STORE_LIMITS_DEFAULT } from './messages/limits.ts';
 export type { StoreLimits } from './messages/limits.ts';
 export type { Repairs } from './messages/repair/damage.ts';

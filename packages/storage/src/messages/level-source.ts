@@ -16,8 +16,8 @@ import type { RecoveredLog } from '../log/log-store.ts';
 import { PartReader } from '../log/part-reader.ts';
 import type { RecordReader } from '../log/record-reader.ts';
 import { payloadChunksOf } from '../log/record.ts';
-import type { SourceRecords } from './jobs/inputs.ts';
-import type { JobRunner, Pace } from './jobs/jobs.ts';
+import type { SourceRecords } from './segment-work/inputs.ts';
+import type { JobRunner, Pace } from './segment-work/runner.ts';
 import type { SegmentFiles } from './segment-files.ts';
 import type { SourceLog } from './parts.ts';
 

@@ -2,7 +2,7 @@
 
 import type { FailureLatch } from '../failure-latch.ts';
 import type { Catalog } from './catalog.ts';
-import type { JobRunner, Pace } from './jobs/jobs.ts';
+import type { JobRunner, Pace } from './segment-work/runner.ts';
 import type { StoreLimits } from './limits.ts';
 import type { Damage } from './repair/damage.ts';
 import type { SegmentFiles } from './segment-files.ts';

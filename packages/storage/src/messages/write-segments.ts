@@ -4,7 +4,7 @@ import { assert } from '@queen-ts/base';
 
 import type { Segment } from './format/manifest.ts';
 import type { SegmentShape } from './format/segment-writer.ts';
-import type { OpenFile, Pace } from './jobs/jobs.ts';
+import type { OpenFile, Pace } from './segment-work/runner.ts';
 import type { StoreParts } from './parts.ts';
 import type { NewFile } from './segment-files.ts';
 

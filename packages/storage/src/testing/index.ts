@@ -2,8 +2,8 @@
 
 export { FailureLatch } from '../failure-latch.ts';
 export { decodeManifest } from '../messages/format/manifest.ts';
-export { inlineRunner } from '../messages/jobs/jobs.ts';
-export type { SourceRecords } from '../messages/jobs/inputs.ts';
+export { inlineRunner } from '../messages/segment-work/runner.ts';
+export type { SourceRecords } from '../messages/segment-work/inputs.ts';
 export { CopyRow, CopyScan } from '../messages/repair/copy-scan.ts';
 export { SegmentStore } from '../messages/segment-store.ts';
 export { CatchUp } from '../messages/transfer/catch-up.ts';

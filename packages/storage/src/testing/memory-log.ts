@@ -7,8 +7,8 @@ import { MemoryLogStore } from '@queen-ts/raft/memory-stores';
 import type { RetainedData } from '@queen-ts/raft/memory-stores';
 
 import { FailureLatch } from '../failure-latch.ts';
-import type { SourceRecords } from '../messages/jobs/inputs.ts';
-import { inlineRunner } from '../messages/jobs/jobs.ts';
+import type { SourceRecords } from '../messages/segment-work/inputs.ts';
+import { inlineRunner } from '../messages/segment-work/runner.ts';
 import { STORE_LIMITS_DEFAULT } from '../messages/limits.ts';
 import type { StoreLimits } from '../messages/limits.ts';
 import type { SourceLog } from '../messages/parts.ts';

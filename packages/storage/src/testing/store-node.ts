@@ -5,8 +5,8 @@ import { deepStrictEqual, ok } from 'node:assert';
 import type { BlockQuery } from '@queen-ts/base/internal';
 
 import { FailureLatch } from '../failure-latch.ts';
-import { inlineRunner } from '../messages/jobs/jobs.ts';
-import type { SourceRecords } from '../messages/jobs/inputs.ts';
+import { inlineRunner } from '../messages/segment-work/runner.ts';
+import type { SourceRecords } from '../messages/segment-work/inputs.ts';
 import type { StoreLimits } from '../messages/limits.ts';
 import { SegmentStore } from '../messages/segment-store.ts';
 import { MemorySegments } from './memory-segments.ts';

@@ -4,7 +4,7 @@ import { FAMILY, firstWhere, RowList } from '@queen-ts/base/internal';
 import type { Gathered, Gathering, GatherQuery } from '@queen-ts/base/internal';
 
 import type { Segment } from '../format/manifest.ts';
-import type { GatherOptions } from '../jobs/gather.ts';
+import type { GatherOptions } from '../segment-work/gather.ts';
 import type { Background } from '../upkeep/background.ts';
 
 /** A job runs to its end even if its reader has left, so this bounds their memory. */

@@ -3,7 +3,7 @@
 import type { StoreHost, TaskName } from '@queen-ts/base/internal';
 
 import { StorageError } from '../../errors.ts';
-import type { Pace } from '../jobs/jobs.ts';
+import type { Pace } from '../segment-work/runner.ts';
 import type { StoreParts } from '../parts.ts';
 import { BadWrite } from '../repair/damage.ts';
 import { isShortage } from '../segment-files.ts';

@@ -4,7 +4,7 @@
 import type { IsLive, Judge } from '@queen-ts/base/internal';
 
 import type { Segment } from '../format/manifest.ts';
-import type { Selection } from '../jobs/rewrite.ts';
+import type { Selection } from '../segment-work/rewrite.ts';
 import { newSalt, writeSegments } from '../write-segments.ts';
 import type { Background } from './background.ts';
 import { deadShareOf, select, selectAll } from './selection.ts';

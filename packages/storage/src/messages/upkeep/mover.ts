@@ -26,7 +26,7 @@ import { completeIndexOf, withMarks } from '../format/manifest.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { withTerms } from '../format/terms.ts';
 import type { TermStart } from '../format/terms.ts';
-import type { Pace } from '../jobs/jobs.ts';
+import type { Pace } from '../segment-work/runner.ts';
 import { newSalt, writeSegments } from '../write-segments.ts';
 import type { Background } from './background.ts';
 

@@ -5,7 +5,7 @@ import type { IsLive } from '@queen-ts/base/internal';
 
 import type { Segment } from '../format/manifest.ts';
 import { RowTable } from '../format/row-table.ts';
-import type { Selection } from '../jobs/rewrite.ts';
+import type { Selection } from '../segment-work/rewrite.ts';
 import { contentOf } from '../reading/page-cache.ts';
 import type { SegmentFiles } from '../segment-files.ts';
 

@@ -13,7 +13,7 @@ import { RowTable } from '../format/row-table.ts';
 import { sourceRecordsOf } from '../level-source.ts';
 import { STORE_LIMITS_DEFAULT } from '../limits.ts';
 import { buildSegments } from './build.ts';
-import { owned } from './jobs.ts';
+import { owned } from './runner.ts';
 
 /** A log of one entry that consists of blocks. */
 function logOf(sizes, { hasSegments = true, isCompressible = true } = {}) {

@@ -15,7 +15,7 @@ import type { SegmentShape } from '../format/segment-writer.ts';
 import { STORE_LIMITS_DEFAULT as limits } from '../limits.ts';
 import { SegmentDirectory } from '../segment-files.ts';
 import { selectAll } from '../upkeep/selection.ts';
-import { owned, startJob } from './jobs.ts';
+import { owned, startJob } from './runner.ts';
 import { serveStore, StoreThread } from './store-thread.ts';
 
 const salt = 7;

@@ -20,8 +20,8 @@ import { RecordReader } from '../../log/record-reader.ts';
 import { sourceRecordsOf } from '../level-source.ts';
 import { SegmentDirectory } from '../segment-files.ts';
 import type { JobInputs, SourceRecords } from './inputs.ts';
-import { owned, startJob } from './jobs.ts';
-import type { JobName, JobOptions, JobOutput, JobRunner, OpenFile, Pace } from './jobs.ts';
+import { owned, startJob } from './runner.ts';
+import type { JobName, JobOptions, JobOutput, JobRunner, OpenFile, Pace } from './runner.ts';
 
 /** The most outputs of a job in one message, and the time for them unless the job is paced. */
 const PULL_OUTPUTS_MAX = 8;
