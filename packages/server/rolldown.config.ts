@@ -9,6 +9,12 @@ import { constantBindings } from './build/constant-bindings.ts';
 import { plainFields } from './build/plain-fields.ts';
 
 const STAND_INS = join(import.meta.dirname, 'src/process/stand-ins.ts');
+const PLANNER = /cluster[\\/]src[\\/]planning[\\/]plan-loop\.ts$/;
+
+/** Stack traces show the chunk that has the engine, which would be named after any one of its modules. */
+export function chunkNameOf({ moduleIds }: { readonly moduleIds: readonly string[] }): string {
+  return moduleIds.some((id) => PLANNER.test(id)) ? 'broker' : '[name]';
+}
 
 /** Shared with the bundles of the published package (`scripts/package/build.ts`). */
 export const BUNDLE_OPTIONS = {
@@ -25,7 +31,7 @@ export const BUNDLE_OPTIONS = {
     },
   },
   output: {
-    chunkFileNames: '[name].js',
+    chunkFileNames: (chunk) => `${chunkNameOf(chunk)}.js`,
     comments: { jsdoc: false },
     // V8 keeps the source in memory, with two bytes for each character if one of them is outside Latin-1.
     minify: {

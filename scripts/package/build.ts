@@ -10,7 +10,7 @@ import type { OutputChunk } from 'rolldown';
 import { minifySync } from 'rolldown/utils';
 import { constantBindings } from '../../packages/server/build/constant-bindings.ts';
 import { plainFields } from '../../packages/server/build/plain-fields.ts';
-import { BUNDLE_OPTIONS } from '../../packages/server/rolldown.config.ts';
+import { BUNDLE_OPTIONS, chunkNameOf } from '../../packages/server/rolldown.config.ts';
 import { copyDeclarations } from './declarations.ts';
 import { dependencyProblems } from './dependencies.ts';
 import type { Manifest } from './dependencies.ts';
@@ -105,7 +105,6 @@ async function buildModules(): Promise<OutputChunk[]> {
 
 /** For loaders that cannot require an ES module, such as Jest's, and for TypeScript's CommonJS modes. */
 async function buildCommonJs(): Promise<void> {
-  const names = 'cjs/[name].cjs';
   await build({
     ...BUNDLE_OPTIONS,
     cwd: ROOT,
@@ -119,8 +118,8 @@ async function buildCommonJs(): Promise<void> {
       ...BUNDLE_OPTIONS.output,
       dir: DIST,
       format: 'cjs',
-      entryFileNames: names,
-      chunkFileNames: names,
+      entryFileNames: 'cjs/[name].cjs',
+      chunkFileNames: (chunk) => `cjs/${chunkNameOf(chunk)}.cjs`,
       // Jest has no `import()` without a flag.
       dynamicImportInCjs: false,
       // Whitespace and the names of local variables go. Stack traces keep their names.
