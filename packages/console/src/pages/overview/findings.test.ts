@@ -5,7 +5,11 @@ import { expect, test } from 'vitest';
 import { findingsOf } from './findings.ts';
 import type { Evidence } from './findings.ts';
 
-function titlesFor(group: Partial<ConsumerList['groups'][number]>, rates?: QueueRates) {
+function titlesFor(
+  group: Partial<ConsumerList['groups'][number]>,
+  rates?: QueueRates,
+  more?: Partial<Evidence>,
+) {
   const row = {
     queue: 'orders',
     group: 'billing',
@@ -23,6 +27,7 @@ function titlesFor(group: Partial<ConsumerList['groups'][number]>, rates?: Queue
     consumers: { total: 1, observedSeconds: 900, groups: [row] },
     mostDeadLetters: [],
     largest: [],
+    ...more,
   }).map(({ title, subject }) => `${title}: ${subject}`);
 }
 
@@ -56,6 +61,19 @@ test('warns before the state budget is full, and links the largest holder', () =
 test('reports a group that is stuck while it holds a lease and nothing is pushed', () => {
   expect(titlesFor({ lagSeconds: 299 })).toEqual([]);
   expect(titlesFor({ lagSeconds: 300 })).toEqual(['Far behind: billing on orders']);
+});
+
+test.each([
+  [['leased', 'rate_limit'], 'At its rate limit'],
+  [['inflight_limit'], 'At its concurrency limit'],
+  [['backoff', 'rate_limit'], 'Far behind'],
+  [['leased'], 'Far behind'],
+])('a group whose oldest partitions wait for %j is %s', (reasons, title) => {
+  const partitions = reasons.map((reason) => ({ reason }));
+  const oldestPartitions = [{ queue: 'orders', group: 'billing', partitions }] as never;
+  expect(titlesFor({ lagSeconds: 300 }, undefined, { oldestPartitions })).toEqual([
+    `${title}: billing on orders`,
+  ]);
 });
 
 test.each([

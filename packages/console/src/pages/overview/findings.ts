@@ -5,6 +5,7 @@ import type {
   ConsumerList,
   FlowControl,
   FlowControlList,
+  GroupPartitionPage,
   KafkaGroupRow,
   QueueRates,
   StateBudget,
@@ -25,6 +26,13 @@ import type { Finding } from '../finding-list.tsx';
 /** A younger backlog is an ordinary burst. */
 const LAG_SECONDS_MIN = 10;
 const FINDINGS_PER_KIND_MAX = 5;
+/** The limits are those of the group or of its pool. */
+const LIMIT_TITLES: Partial<Record<GroupPartitionPage['partitions'][number]['reason'], string>> = {
+  rate_limit: 'At its rate limit',
+  inflight_limit: 'At its concurrency limit',
+};
+
+type GroupBacklog = ConsumerList['groups'][number] & { group: string };
 
 /** What the findings are drawn from. A part that is not known gives none. */
 export interface Evidence {
@@ -36,6 +44,8 @@ export interface Evidence {
   readonly largest: readonly QueueRow[];
   readonly flowControls?: readonly FlowControl[];
   readonly pausedPartitions?: FlowControlList['partitions'];
+  /** The oldest partitions of the groups that {@link farBehindGroups} returns. */
+  readonly oldestPartitions?: readonly GroupPartitionPage[];
   readonly kafkaGroups?: readonly KafkaGroupRow[];
   readonly stateBudget?: StateBudget | undefined;
   /** The tenant whose queues the console shows. */
@@ -165,19 +175,36 @@ function withoutKafkaConsumer({ kafkaGroups = [] }: Evidence): Finding[] {
     }));
 }
 
-/** A stuck consumer is neither absent nor, while nothing is pushed, behind a growing backlog. */
-function farBehind({ consumers }: Evidence): Finding[] {
-  return (consumers?.groups ?? []).flatMap(({ queue, group, pending, lagSeconds, noConsumer }) =>
-    group === null || noConsumer || lagSeconds < HEALTH_THRESHOLDS.consumerLagSeconds
-      ? []
-      : {
-          tone: 'warning',
-          title: 'Far behind',
-          subject: `${groupLabel(group)} on ${queue}`,
-          href: links.group(group, queue),
-          detail: describeBacklog(pending, lagSeconds),
-        },
+/** The groups that have a consumer and an old backlog, as many as can be shown by name. */
+export function farBehindGroups(consumers: ConsumerList | undefined): GroupBacklog[] {
+  return (consumers?.groups ?? [])
+    .filter((it) => isFarBehind(it))
+    .slice(0, FINDINGS_PER_KIND_MAX + 1);
+}
+
+function isFarBehind(row: ConsumerList['groups'][number]): row is GroupBacklog {
+  return (
+    row.group !== null && !row.noConsumer && row.lagSeconds >= HEALTH_THRESHOLDS.consumerLagSeconds
   );
+}
+
+/** A stuck consumer is neither absent nor, while nothing is pushed, behind a growing backlog. */
+function farBehind({ consumers, oldestPartitions = [] }: Evidence): Finding[] {
+  return (consumers?.groups ?? [])
+    .filter((it) => isFarBehind(it))
+    .map(({ queue, group, pending, lagSeconds }) => {
+      const page = oldestPartitions.find((it) => it.queue === queue && it.group === group);
+      const reason = page?.partitions.find((it) => it.reason !== 'leased')?.reason;
+      const limit = reason && LIMIT_TITLES[reason];
+      return {
+        tone: 'warning',
+        title: limit ?? 'Far behind',
+        subject: `${groupLabel(group)} on ${queue}`,
+        href: links.group(group, queue),
+        detail:
+          describeBacklog(pending, lagSeconds) + (limit ? ' More workers would not help.' : ''),
+      };
+    });
 }
 
 function describeBacklog(pending: number, lagSeconds: number): string {

@@ -3,7 +3,7 @@
 import type { ClusterMembers, QueueRates } from '@queen-ts/client';
 import { isMemberUp, isStandby } from '@queen-ts/client/internal';
 import type { Overview } from '@queen-ts/client/internal';
-import { useQuery } from '@tanstack/react-query';
+import { useQueries, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { useAccess } from '../../app/access.ts';
 import { links } from '../../app/links.ts';
@@ -20,10 +20,13 @@ import { useFlowControlList } from '../flow-control/pauses.tsx';
 import { HistoryCharts } from '../history-charts.tsx';
 import { PushAction } from '../queues/push-action.tsx';
 import { NoQueues } from '../queues/queues-page.tsx';
-import { findingsOf } from './findings.ts';
+import { farBehindGroups, findingsOf } from './findings.ts';
 
 const BUSIEST_SHOWN = 8;
 const EXAMINED_QUEUES = 20;
+/** Enough to find one that no worker holds. */
+const EXAMINED_PARTITIONS = 100;
+const OLDEST_PARTITIONS_MS = 30_000;
 
 type Rate = QueueRates['queues'][number];
 
@@ -157,7 +160,16 @@ function Attention(): ReactNode {
     queryFn: () => queen.admin.getStateBudget(),
     enabled: grants === null,
   });
+  const oldest = useQueries({
+    queries: farBehindGroups(consumers.data).map(({ queue, group }) => ({
+      queryKey: ['oldestPartitions', queue, group],
+      queryFn: () =>
+        queen.admin.listGroupPartitions(queue, group, { sort: 'lag', limit: EXAMINED_PARTITIONS }),
+      refetchInterval: OLDEST_PARTITIONS_MS,
+    })),
+  });
   const findings = findingsOf({
+    oldestPartitions: oldest.flatMap(({ data }) => data ?? []),
     stateBudget: stateBudget.data,
     tenant,
     kafkaGroups: kafka.data?.groups ?? [],

@@ -144,7 +144,7 @@ function queueRates(queue: string, buckets: readonly MergedBucket[], range: Time
   const { pending, lagSeconds } = showBacklog(last);
   return {
     queue,
-    ...showRates(counts, Math.max(1, seconds)),
+    ...showRates(seconds > 0 ? counts : undefined, Math.max(1, seconds)),
     pending,
     pendingChange: first && last ? Math.round(last.pending - first.pending) : null,
     lagSeconds,

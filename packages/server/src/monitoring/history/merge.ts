@@ -21,6 +21,7 @@ export class MergedBucket {
   readonly startMs: number;
   readonly #activity = new Map<string, Row>();
   #isActivityCut = false;
+  #hasLeader = false;
   #sampled: Bucket | undefined;
 
   constructor(startMs: number) {
@@ -41,15 +42,17 @@ export class MergedBucket {
   /** Adds one member's part. */
   add(bucket: Bucket): void {
     this.#isActivityCut ||= bucket.activity.isCut;
+    this.#hasLeader ||= bucket.coverage[COVERAGE.AS_LEADER]! > 0;
     for (const [name, row] of bucket.activity.rows) {
       combineAt(this.#activity, name, row, ACTIVITY_LAYOUT.summedOverKeys);
     }
     if (weightOf(bucket) > weightOf(this.#sampled)) this.#sampled = bucket;
   }
 
-  /** A row of `COUNT`; undefined if it was not recorded. */
+  /** A row of `COUNT`; undefined if it was not recorded, as when the leader of that time has restarted since. */
   activity(name: string): Row | undefined {
-    return this.#activity.get(name) ?? (this.#isActivityCut ? undefined : zeros(ACTIVITY_LAYOUT));
+    const isIdle = this.#hasLeader && !this.#isActivityCut;
+    return this.#activity.get(name) ?? (isIdle ? zeros(ACTIVITY_LAYOUT) : undefined);
   }
 
   /** Undefined if it was not recorded. */

@@ -47,3 +47,12 @@ test('a step is overwritten when its ring comes round, and the minutes still hav
     3, 4,
   ]);
 });
+
+test('a step whose leader has lost its counts has no rates, and an idle step has 0', () => {
+  const sampled = (isLeader) => {
+    const history = new QueueHistory();
+    completed(history.recordBacklog(START_MS, [], isLeader));
+    return read(history, {}).map((it) => pushed(it));
+  };
+  expect([sampled(false), sampled(true)]).toEqual([[undefined], [0]]);
+});
