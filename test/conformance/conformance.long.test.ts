@@ -81,7 +81,7 @@ it('every rule has a sentence of its own that names its paragraph', () => {
   expect(sentences.filter((sentence, i) => sentences.indexOf(sentence) !== i)).toEqual([]);
 });
 
-it('every answer fits its description in docs/openapi.json', () => {
+it('every answer fits its description in the OpenAPI document', () => {
   const violations = [...checker.violations].map(([what, seen]) => `${what}\n  ${seen}`);
   expect(violations.join('\n')).toBe('');
   expect(checker.checkedCount).toBeGreaterThan(CHECKED_MIN);

@@ -1,14 +1,12 @@
-// Answers against docs/openapi.json: the status must be described, the content type and the headers too,
+// Answers against the OpenAPI document: the status must be described, the content type and the headers too,
 // and the body must fit its schema, without members that the schema does not name.
 
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import type { ValidateFunction } from 'ajv/dist/2020.js';
+import { buildDocument } from '@queen-ts/server';
 import type { OpenApiDocument } from '@queen-ts/server';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { ReceivedResponse } from '../support/http-client.ts';
 
-const FILE = join(import.meta.dirname, '..', '..', 'docs', 'openapi.json');
 const DOCUMENT_ID = 'openapi';
 
 /** Enough of an answer to see what is wrong with it. */
@@ -27,7 +25,7 @@ interface KnownOperation {
 }
 
 // All checkers of a process share the validators, because compiling them takes longer than using them.
-const DOCUMENT = closed(JSON.parse(readFileSync(FILE, 'utf8'))) as OpenApiDocument;
+const DOCUMENT = closed(JSON.parse(JSON.stringify(buildDocument()))) as OpenApiDocument;
 const OPERATIONS = operationsOf(DOCUMENT);
 const ajv = new Ajv2020({
   strict: false,

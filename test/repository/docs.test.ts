@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CLUSTER_VERSION_MAX, ERRORS } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
-import { createLog, readConfig, startNode } from '@queen-ts/server';
+import { buildDocument, createLog, readConfig, startNode } from '@queen-ts/server';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -32,7 +32,7 @@ it('errors.md has every error code with its status, retry advice and outcome', (
 });
 
 it('errors.md has the codes that only one route uses', () => {
-  const codes = matches(read('docs/openapi.json'), /"code": "(\w+)"/g);
+  const codes = matches(JSON.stringify(buildDocument()), /"code":"(\w+)"/g);
   const page = read('docs/reference/errors.md');
   expect(codes).toContain('clocks_disagree');
   expect(codes.filter((code) => !page.includes(`\`${code}\``))).toEqual([]);

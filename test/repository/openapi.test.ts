@@ -1,4 +1,4 @@
-// The files that `npm run openapi` writes: the OpenAPI document, the SDK's response types, and the lists of queue options.
+// The files that `npm run openapi` writes and git keeps: the SDK's response types and the lists of queue options.
 
 import { buildDocument } from '@queen-ts/server';
 import { readFileSync } from 'node:fs';

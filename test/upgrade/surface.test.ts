@@ -3,6 +3,7 @@
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buildDocument } from '@queen-ts/server';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { makeDataDir } from '../support/broker-process.ts';
 import { CURRENT, recordingsOf, RELEASES } from './releases.ts';
@@ -24,7 +25,7 @@ describe('the current build @slow', () => {
 });
 
 describe('the comparison', () => {
-  const document = readFileSync(join(CURRENT, 'docs/openapi.json'), 'utf8');
+  const document = JSON.stringify(buildDocument());
 
   it.each([
     ['"/api/v1/ack/batch":', 'routes: POST /api/v1/ack/batch'],

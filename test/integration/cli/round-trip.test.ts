@@ -1,7 +1,7 @@
 // `export` and then `apply` is the identity. The settings are those of the OpenAPI document, so a new one fails
 // these tests until it has values here and survives the round trip.
 
-import { readFileSync } from 'node:fs';
+import { buildDocument } from '@queen-ts/server';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -9,9 +9,7 @@ import { startCli } from './fixture.ts';
 
 type Cli = Awaited<ReturnType<typeof startCli>>;
 
-const { paths, components } = JSON.parse(
-  readFileSync(new URL('../../../docs/openapi.json', import.meta.url), 'utf8'),
-);
+const { paths, components } = JSON.parse(JSON.stringify(buildDocument()));
 const COUNTS = [0, 1, 77, 2 ** 31 - 1];
 const SIGNED = [-(2 ** 31), -1, ...COUNTS];
 const FLAGS = [true, false];

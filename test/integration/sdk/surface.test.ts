@@ -1,7 +1,7 @@
 // The rest of the SDK against a real broker: names, queues, reads, transactions, administration,
 // ephemeral queues and signals. Also checks that it sends only what the OpenAPI document knows.
 
-import { readFileSync } from 'node:fs';
+import { buildDocument } from '@queen-ts/server';
 import { EPHEMERAL_QUEUE_NOT_FOUND, Queen } from '@queen-ts/client';
 import { describe, expect, test } from 'vitest';
 import { numbered, refusal, useSdk } from './fixture.ts';
@@ -195,9 +195,7 @@ test('pushes to, pops from and acks in an ephemeral queue', async () => {
 });
 
 test('pops send only parameters that the OpenAPI document knows', async () => {
-  const { paths } = JSON.parse(
-    readFileSync(new URL('../../../docs/openapi.json', import.meta.url), 'utf8'),
-  );
+  const { paths } = buildDocument();
   const [{ queen, sent }, name] = [tapped(), queueName()];
   const builders = {
     '/api/v1/pop/queue/{queue}': queen.queue(name),

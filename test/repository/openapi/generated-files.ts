@@ -17,7 +17,6 @@ export async function generateFiles(): Promise<Map<string, string>> {
   const document = buildDocument();
   const reference = readFileSync(REFERENCE, 'utf8').replaceAll('\r\n', '\n');
   return new Map([
-    [join(ROOT, 'docs/openapi.json'), `${JSON.stringify(document, undefined, 2)}\n`],
     await sdkFile(
       'admin/responses.ts',
       'Response bodies, as the OpenAPI document describes them. Times are ISO strings.',
