@@ -64,14 +64,13 @@ test('reports a group that is stuck while it holds a lease and nothing is pushed
 });
 
 test.each([
-  [['leased', 'rate_limit'], 'At its rate limit'],
-  [['inflight_limit'], 'At its concurrency limit'],
-  [['backoff', 'rate_limit'], 'Far behind'],
-  [['leased'], 'Far behind'],
-])('a group whose oldest partitions wait for %j is %s', (reasons, title) => {
-  const partitions = reasons.map((reason) => ({ reason }));
-  const oldestPartitions = [{ queue: 'orders', group: 'billing', partitions }] as never;
-  expect(titlesFor({ lagSeconds: 300 }, undefined, { oldestPartitions })).toEqual([
+  ['rate_limit', 'At its rate limit'],
+  ['inflight_limit', 'At its concurrency limit'],
+  ['backoff', 'Far behind'],
+  [null, 'Far behind'],
+] as const)('a group whose oldest partition waits for %s is %s', (reason, title) => {
+  const oldestWaits = [{ queue: 'orders', group: 'billing', reason }];
+  expect(titlesFor({ lagSeconds: 300 }, undefined, { oldestWaits })).toEqual([
     `${title}: billing on orders`,
   ]);
 });

@@ -5,10 +5,10 @@ import type {
   ConsumerList,
   FlowControl,
   FlowControlList,
-  GroupPartitionPage,
   KafkaGroupRow,
   QueueRates,
   StateBudget,
+  WaitReason,
 } from '@queen-ts/client';
 import {
   budgetHoldersText,
@@ -22,12 +22,13 @@ import { groupLabel } from '../../broker/group-names.ts';
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from '../../text/format.ts';
 import { clusterFindings } from '../cluster/cluster-findings.ts';
 import type { Finding } from '../finding-list.tsx';
+import type { OldestWait } from './oldest-wait.ts';
 
 /** A younger backlog is an ordinary burst. */
 const LAG_SECONDS_MIN = 10;
 const FINDINGS_PER_KIND_MAX = 5;
 /** The limits are those of the group or of its pool. */
-const LIMIT_TITLES: Partial<Record<GroupPartitionPage['partitions'][number]['reason'], string>> = {
+const LIMIT_TITLES: Partial<Record<WaitReason, string>> = {
   rate_limit: 'At its rate limit',
   inflight_limit: 'At its concurrency limit',
 };
@@ -44,8 +45,8 @@ export interface Evidence {
   readonly largest: readonly QueueRow[];
   readonly flowControls?: readonly FlowControl[];
   readonly pausedPartitions?: FlowControlList['partitions'];
-  /** The oldest partitions of the groups that {@link farBehindGroups} returns. */
-  readonly oldestPartitions?: readonly GroupPartitionPage[];
+  /** For the groups that {@link farBehindGroups} returns. */
+  readonly oldestWaits?: readonly OldestWait[];
   readonly kafkaGroups?: readonly KafkaGroupRow[];
   readonly stateBudget?: StateBudget | undefined;
   /** The tenant whose queues the console shows. */
@@ -189,12 +190,11 @@ function isFarBehind(row: ConsumerList['groups'][number]): row is GroupBacklog {
 }
 
 /** A stuck consumer is neither absent nor, while nothing is pushed, behind a growing backlog. */
-function farBehind({ consumers, oldestPartitions = [] }: Evidence): Finding[] {
+function farBehind({ consumers, oldestWaits = [] }: Evidence): Finding[] {
   return (consumers?.groups ?? [])
     .filter((it) => isFarBehind(it))
     .map(({ queue, group, pending, lagSeconds }) => {
-      const page = oldestPartitions.find((it) => it.queue === queue && it.group === group);
-      const reason = page?.partitions.find((it) => it.reason !== 'leased')?.reason;
+      const reason = oldestWaits.find((it) => it.queue === queue && it.group === group)?.reason;
       const limit = reason && LIMIT_TITLES[reason];
       return {
         tone: 'warning',

@@ -21,12 +21,11 @@ import { HistoryCharts } from '../history-charts.tsx';
 import { PushAction } from '../queues/push-action.tsx';
 import { NoQueues } from '../queues/queues-page.tsx';
 import { farBehindGroups, findingsOf } from './findings.ts';
+import { readOldestWait } from './oldest-wait.ts';
 
 const BUSIEST_SHOWN = 8;
 const EXAMINED_QUEUES = 20;
-/** Enough to find one that no worker holds. */
-const EXAMINED_PARTITIONS = 100;
-const OLDEST_PARTITIONS_MS = 30_000;
+const OLDEST_WAIT_MS = 30_000;
 
 type Rate = QueueRates['queues'][number];
 
@@ -162,14 +161,13 @@ function Attention(): ReactNode {
   });
   const oldest = useQueries({
     queries: farBehindGroups(consumers.data).map(({ queue, group }) => ({
-      queryKey: ['oldestPartitions', queue, group],
-      queryFn: () =>
-        queen.admin.listGroupPartitions(queue, group, { sort: 'lag', limit: EXAMINED_PARTITIONS }),
-      refetchInterval: OLDEST_PARTITIONS_MS,
+      queryKey: ['oldestWait', queue, group],
+      queryFn: () => readOldestWait(queen.admin, queue, group),
+      refetchInterval: OLDEST_WAIT_MS,
     })),
   });
   const findings = findingsOf({
-    oldestPartitions: oldest.flatMap(({ data }) => data ?? []),
+    oldestWaits: oldest.flatMap(({ data }) => data ?? []),
     stateBudget: stateBudget.data,
     tenant,
     kafkaGroups: kafka.data?.groups ?? [],
