@@ -4,6 +4,7 @@
 import { findEntity } from '@queen-ts/engine/internal';
 import { setModeCommand } from '@queen-ts/engine/testing';
 import type { Access, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
 import type { ResultsKept } from '../invariants/results-kept.ts';
@@ -94,6 +95,7 @@ export class NoisyUser extends User {
       [(queue) => this.#replay(queue), 1],
       [() => this.#cancel(), 1],
       [() => this.#addPartitions(), 1],
+      [(queue) => this.#usePools(queue), 1],
     ];
     this.#favourite = dice.weighted(producers);
     this.#acts = [
@@ -208,6 +210,27 @@ export class NoisyUser extends User {
   #addPartitions(): Script<unknown> {
     const items = this.#items(WIDE).map((item) => ({ ...item, partition: item.id }));
     return this.send(this.scene.push(items));
+  }
+
+  /** Puts its workers into a pool. Then it adds a pool of absent groups, a key's override or pause, or priorities. */
+  *#usePools(queue: string): Script {
+    const { dice, host } = this.scene;
+    if (host.clusterVersion() < SINCE_VERSION.pools) return;
+    const groups = [{ queue, group: GROUP.work }];
+    const definition = { key: '{key}', groups, perKey: {}, total: {} };
+    yield* this.send({ kind: 'setPool', pool: queue, definition });
+    const items = this.#items(queue);
+    const name = this.#name();
+    const pause = { by: undefined, reason: 'x'.repeat(200), durationMs: 2000 };
+    const later = items.slice(0, 100).map(({ id }) => ({ queue, group: id }));
+    yield* this.send(
+      dice.pick<Command>([
+        { kind: 'setPool', pool: name, definition: { ...definition, groups: later } },
+        { kind: 'setPoolKey', pool: queue, key: name, override: { weight: 2 } },
+        { kind: 'pausePoolKey', target: { pool: queue, key: name }, pause },
+        this.scene.push(items.map((it) => ({ ...it, priority: dice.between(1, 9) }))),
+      ]),
+    );
   }
 
   *#addSchedule(queue: string): Script {

@@ -24,6 +24,24 @@ function wake(parked: ParkedPops, claimable: Claimable, served: number): PopRequ
 }
 
 describe('ParkedPops', () => {
+  it.each([
+    ['inflight_limit', [0, 2, 0]],
+    ['empty', [0]],
+  ])('tries a pop that needs no slot only behind one that lacks a slot: %s', (reason, expected) => {
+    const parked = new ParkedPops();
+    const pops = [1, 2, 3].map(() => waitingPop({ scope: { kind: 'queue', queue: 'q' } }));
+    pops[0].lastEmpty = { kind: 'pop', emptyReason: reason };
+    pops[2].command = { ...pops[2].command, autoAck: true };
+    for (const pop of pops) parked.park(pop);
+    const tried = [];
+    parked.notify(appended('q'));
+    parked.wake(
+      (pop) => tried.push(pops.indexOf(pop)) > 0 && pop.command.autoAck,
+      () => false,
+    );
+    expect(tried).toEqual(expected);
+  });
+
   it('wakes as many pops of a queue as claim something, oldest first, and tries one more', () => {
     const parked = new ParkedPops();
     const pops = [1, 2, 3, 4].map(() => waitingPop({ scope: { kind: 'queue', queue: 'q' } }));

@@ -47,6 +47,8 @@ interface WaitList {
   readonly partition: string | undefined;
   /** Set for discovery pops with grants: what one of them cannot claim, none of them can. */
   readonly access: Access | undefined;
+  /** How many of its pops commit on delivery. */
+  committingCount: number;
   oldest: Slot | undefined;
   newest: Slot | undefined;
 }
@@ -123,6 +125,7 @@ export class ParkedPops {
     else list.newest.newer = slot;
     list.newest = slot;
     list.waiters.count += 1;
+    list.committingCount += Number(pop.command.autoAck);
     this.#slots.set(pop, slot);
     this.#shares.take(pop.caller);
     this.#deadlines.add(slot);
@@ -137,6 +140,7 @@ export class ParkedPops {
     this.#deadlines.remove(slot);
     const { list, older, newer } = slot;
     list.waiters.count -= 1;
+    list.committingCount -= Number(pop.command.autoAck);
     if (older === undefined) list.oldest = newer;
     else older.newer = newer;
     if (newer === undefined) list.newest = older;
@@ -185,13 +189,15 @@ export class ParkedPops {
   /**
    * Retries the pops of the due lists, oldest first within a list. `attempt` returns true when the
    * pop has claimed messages or ended, which removes it. The first false ends a list, because
-   * nothing is left to claim there. Once `isEnough` holds, the remaining lists stay due.
+   * nothing is left to claim there, unless only a pool's slots are lacking. Once `isEnough` holds, the remaining lists stay due.
    */
   wake(attempt: (pop: PopRequest) => boolean, isEnough: () => boolean): void {
     for (let count = Math.min(this.#due.size, WOKEN_MAX); count > 0 && !isEnough(); count -= 1) {
       const list = this.#due.shift()!;
-      for (let slot = list.oldest; slot !== undefined && attempt(slot.pop); slot = list.oldest) {
-        this.remove(slot.pop);
+      for (let slot = list.oldest; slot !== undefined; slot = list.oldest) {
+        const served = attempt(slot.pop) ? slot : needingNoSlot(slot);
+        if (served === undefined || (served !== slot && !attempt(served.pop))) break;
+        this.remove(served.pop);
         if (isEnough()) return this.#markDue(list);
       }
     }
@@ -276,9 +282,19 @@ export class ParkedPops {
 }
 
 function newList(waiters: GroupWaiters, partition: string | undefined, access?: Access): WaitList {
-  return { waiters, partition, access, oldest: undefined, newest: undefined };
+  return { waiters, partition, access, committingCount: 0, oldest: undefined, newest: undefined };
 }
 
 function labelKey(namespace: string, task: string): string {
   return `${namespace.length}:${namespace}${task}`;
+}
+
+/** If a pop has lacked a slot of its pool, the oldest one behind it that commits on delivery, and so needs none. */
+function needingNoSlot({ pop, list, newer }: Slot): Slot | undefined {
+  if (list.committingCount === 0 || pop.command.autoAck) return undefined;
+  if (pop.lastEmpty?.kind !== 'pop' || pop.lastEmpty.emptyReason !== 'inflight_limit')
+    return undefined;
+  let slot = newer;
+  while (slot !== undefined && !slot.pop.command.autoAck) slot = slot.newer;
+  return slot;
 }

@@ -20,7 +20,7 @@ import { nextLinksSizeMax } from './block-links.ts';
 import { POOL_LIMITS } from '@queen-ts/protocol/internal';
 import type { PlanContext } from './plan-context.ts';
 import type { QueueState } from './queue-state.ts';
-import { chargeWork, entryWork, newNameWork, partitionWork, WORK } from './work.ts';
+import { chargeWork, entryWork, flowWork, newNameWork, partitionWork, WORK } from './work.ts';
 import type { Cost } from './work.ts';
 
 /** A cost of zero bytes and zero work. */
@@ -146,23 +146,23 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
       bytes += BLOCK_LINKS_SIZE_MAX;
     }
   }
-  if (command.priorities !== undefined) work += priorityWork(command, known);
+  if (state.flow.pools.size > 0) work += flowsWork(command, known);
   return addCosts({ bytes, work }, laneCost(command, known));
 }
 
-/** Each priority that a push sets moves its partition in every group that keeps flows. */
-function priorityWork(
-  { groupColumns }: PushCommand,
+/** A push offers each partition to every group that keeps flows, and does so again for each priority that it sets. */
+function flowsWork(
+  { groupColumns, priorities }: PushCommand,
   known: readonly (QueueState | undefined)[],
 ): number {
-  const counts = known.map((it) => it?.groups.filter(({ seat }) => seat?.isActive).length ?? 0);
-  let visits = 0;
+  const works = known.map((it) => (it === undefined ? 0 : flowWork(it)));
+  let work = 0;
   for (let group = 0; group < groupColumns.length; group += PUSH_GROUP.WIDTH) {
     const itemCount = groupColumns[group + PUSH_GROUP.ORDER_COUNT]!;
-    const marks = Math.min(itemCount, POOL_LIMITS.priorityMax);
-    visits += marks * counts[groupColumns[group + PUSH_GROUP.QUEUE]!]!;
+    const marks = priorities === undefined ? 0 : Math.min(itemCount, POOL_LIMITS.priorityMax);
+    work += (1 + marks) * works[groupColumns[group + PUSH_GROUP.QUEUE]!]!;
   }
-  return visits * WORK.FLOW_VISIT;
+  return work;
 }
 
 /**

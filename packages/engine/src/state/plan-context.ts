@@ -72,7 +72,7 @@ export interface QuotaChecks {
   /** Checks that the caller's KV quota has room for more rows and bytes. */
   refuseKvGrowth(
     context: PlanContext,
-    growth: { rows: number; bytes: number },
+    growth: { rows: number; bytes: number; isFinishing?: boolean },
   ): Refused | undefined;
   /** Counts stored messages against the caller's rate. */
   chargeMessages(context: PlanContext, count: number): void;

@@ -59,6 +59,13 @@ export function partitionWork({ groups }: QueueState, isNew = false): number {
   return WORK.PARTITION + groups.length * (isNew ? WORK.GROUP_VISIT : WORK.CURSOR_VISIT);
 }
 
+/** The further work of offering one partition to those groups of a queue that keep flows. */
+export function flowWork({ groups }: QueueState): number {
+  let count = 0;
+  for (const { seat } of groups) count += Number(seat?.isActive === true);
+  return count * WORK.FLOW_VISIT;
+}
+
 /** The work of registering a group, which copies an index with a bit for each partition. */
 export function subscriptionWork({ partitions }: QueueState): number {
   return WORK.NEW_QUEUE + partitions.end / 512;

@@ -43,11 +43,12 @@ export function refuseKvGrowth(
   if (quota === undefined) return undefined;
   const { maxRows = Infinity, maxBytes = Infinity } = quota;
   const { count, bytes } = kvUsageOf(context.state, context.scope.tenant);
-  if (growth.rows > 0 && count + growth.rows > maxRows) {
+  const factor = growth.isFinishing ? 1 + RESERVE_SHARE : 1;
+  const reserveRows = growth.isFinishing ? Math.ceil(maxRows * RESERVE_SHARE) : 0;
+  if (growth.rows > 0 && count + growth.rows > maxRows + reserveRows) {
     const message = `the tenant may have ${maxRows} KV rows and permits: delete keys, or ask an operator to raise maxRows`;
     return refuse(context, { limit: 'rows', message });
   }
-  const factor = growth.isFinishing ? 1 + RESERVE_SHARE : 1;
   if (growth.bytes > 0 && bytes + growth.bytes > maxBytes * factor) {
     const message = `the tenant may have ${maxBytes} bytes of KV rows: delete keys, or ask an operator to raise maxBytes of its kv quota`;
     return refuse(context, { limit: 'bytes', message });

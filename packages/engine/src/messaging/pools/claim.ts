@@ -4,24 +4,26 @@ import type { EmptyReason } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { TOTAL } from '../../state/pools/keys.ts';
 import type { Member, Room } from '../../state/pools/pool.ts';
-import { FLOW, OUTSIDE } from '../../state/pools/rows.ts';
+import { FLOW } from '../../state/pools/rows.ts';
 import { RunningPools } from '../../state/pools/running.ts';
+import { wakeGroup } from '../../state/readiness.ts';
+import type { State } from '../../state/state.ts';
+import { chargeWork, WORK } from '../../state/work.ts';
 import { claimAtMost } from '../flow-control/throttle.ts';
 import { mayClaimMore } from '../pop/budget.ts';
 import { cutPop, walk } from '../pop/candidates.ts';
 import { mayClaim } from '../pop/claim.ts';
 import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
-import { isColdFor, prefetchNext } from '../pop/cold.ts';
+import { isColdFor } from '../pop/cold.ts';
 import { FirstDeliveries } from '../pop/first-deliveries.ts';
+import { chargeColdTurn } from './cold-pace.ts';
+import { LoadingFlows } from './cold.ts';
 
 /** The partitions that a pop walks before it claims, so that a small backlog is in fair order from the first pop on. */
 const WALKED_PER_POP = 2048;
 
-/** After a miss, so many more partitions of the flow are requested from the disk. */
-const LOOK_AHEAD = 64;
-
-/** The most flows that one pop passes because they wait for the disk. */
-const LOADING_MAX = 128;
+/** The most waiting flows that a pop examines because it needs no slot. */
+const EXAMINED_MAX = 256;
 
 /** Claims from one partition. It returns why it found nothing. */
 type ClaimRow = (firsts: FirstDeliveries, row: number) => EmptyReason | undefined;
@@ -37,8 +39,24 @@ export function claimFlows(
   walk(context.state, member.group, WALKED_PER_POP);
   const pop = new PoolPop(context, claiming, member, claimRow);
   pop.claimSolo();
+  const hasResumed =
+    !member.takesSlots && member.hasLeased && resumeFullKeys(context.state, member);
   pop.claimInOrder();
+  // The pops that take slots must ask again, because only a refusal makes a flow wait for one.
+  if (hasResumed && member.order.size > 0) wakeGroup(context.state, member.group);
   return pop.finish();
+}
+
+/** Puts flows back into the order whose keys have no free slot, for a pop that takes none. Returns whether it found any. */
+function resumeFullKeys(state: State, member: Member): boolean {
+  const { keys } = member.pool;
+  const examined = [...member.someWaiting(EXAMINED_MAX)];
+  chargeWork(state, examined.length * WORK.FLOW_VISIT);
+  const full = examined.filter(
+    (it) => keys.flows.get(it, FLOW.SIZE) > 0 && keys.freeSlots(keys.flows.get(it, FLOW.KEY)) <= 0,
+  );
+  for (const flow of full) member.resume(flow);
+  return full.length > 0;
 }
 
 /** Claims from the one partition that a pop names. */
@@ -63,7 +81,7 @@ class PoolPop {
   readonly #claimRow: ClaimRow;
   readonly #firsts: FirstDeliveries;
   readonly #slotsPerMessage: 0 | 1 | undefined;
-  readonly #loading: number[] = [];
+  readonly #loading: LoadingFlows;
   #reason: EmptyReason | undefined;
 
   constructor(context: PlanContext, claiming: Claiming, member: Member, claimRow: ClaimRow) {
@@ -72,8 +90,12 @@ class PoolPop {
     this.#member = member;
     this.#claimRow = claimRow;
     this.#firsts = new FirstDeliveries(context, claiming, member.group);
+    this.#loading = new LoadingFlows(context.state, claiming, member);
     this.#slotsPerMessage = claiming.command.autoAck ? 0 : member.group.isPopMode ? 1 : undefined;
     member.takesSlots = !claiming.command.autoAck;
+    member.hasLeased ||= member.takesSlots;
+    member.hasCommittingPop ||= !member.takesSlots;
+    member.rhythm.notePop(context.state.nowUs);
   }
 
   /** A partition that must be delivered in a pop of its own goes first. */
@@ -122,12 +144,13 @@ class PoolPop {
       (order.size > 0 || group.walkFrom < group.queue.partitions.end)
     ) {
       const isSpent = claiming.scansLeft <= 0 || state.blocks.waits.isStalled || !letters.hasRoom;
-      if (isSpent || this.#loading.length === LOADING_MAX)
-        return void cutPop(state, claiming, group);
+      if (isSpent || this.#loading.isFull) return void cutPop(state, claiming, group);
       if (order.size === 0) {
         // The cursors of first deliveries move only at the end, so the walk would offer their partitions again.
         if (claiming.claims.length > claimsBefore) return void cutPop(state, claiming, group);
-        claiming.scansLeft -= walk(state, group, WALKED_PER_POP);
+        const missed = walk(state, group, WALKED_PER_POP);
+        // Partitions that have joined a flow outside the order are of no use to this pop either.
+        claiming.scansLeft -= order.size === 0 ? WALKED_PER_POP : missed;
         continue;
       }
       const flow = order.first;
@@ -157,38 +180,20 @@ class PoolPop {
       claiming.scansLeft -= 1;
       return member.offer(ordinal);
     }
-    if (this.#mustLoad(flow, ordinal, row)) {
-      member.order.remove(flow, OUTSIDE.LOADING);
-      return void this.#loading.push(flow);
-    }
+    const isCold = isColdFor(this.#context.state, member.group, row);
+    if (isCold && this.#loading.defer(flow, ordinal)) return;
     member.take(flow, ordinal);
     flows.set(flow, FLOW.POSITION, ordinal + 1);
     // In pop mode one partition could fill the whole batch, so the keys take it in parts.
     const isShared = member.group.isPopMode && member.order.size > 1;
     const part = isShared ? Math.ceil(claiming.messagesLeft / (2 * member.order.size)) : Infinity;
     const key = flows.get(flow, FLOW.KEY);
-    this.#claim(flow, row, Math.min(room, part));
+    this.#claim(flow, row, Math.min(room, part), isCold);
     this.#release(flow, key);
   }
 
-  #mustLoad(flow: number, ordinal: number, row: number): boolean {
-    const { state } = this.#context;
-    const [claiming, member] = [this.#claiming, this.#member];
-    const { group } = member;
-    if (!isColdFor(state, group, row)) return false;
-    return member.loads.mustWait(state.payload.stored!, () => {
-      if (prefetchNext(state, claiming, group, row)) return true;
-      const count = Math.min(LOOK_AHEAD, member.pool.keys.flows.get(flow, FLOW.SIZE) - 1);
-      for (let i = 0, next = ordinal; i < count; i += 1) {
-        next = member.nextOf(flow, next + 1);
-        prefetchNext(state, claiming, group, group.queue.partitions.row(next));
-      }
-      return false;
-    });
-  }
-
   /** Takes all that the claim needs, or nothing. */
-  #claim(flow: number, row: number, room: number): void {
+  #claim(flow: number, row: number, room: number, isCold = false): void {
     const [claiming, member] = [this.#claiming, this.#member];
     const { pool } = member;
     const key = pool.keys.flows.get(flow, FLOW.KEY);
@@ -200,7 +205,8 @@ class PoolPop {
       if (this.#firsts.pendingLeases > leasesBefore) pool.addSlots(key, 1, true);
       this.#takeFrom(key, count);
       this.#takeFrom(TOTAL, count);
-      pool.claimed(member, flow, count, this.#slotsPerMessage !== 0);
+      const turns = isCold ? chargeColdTurn(member, flow) : 1;
+      pool.claimed(member, flow, count * turns, this.#slotsPerMessage !== 0);
     }
     member.claimingFrom = 0;
   }
@@ -228,8 +234,7 @@ class PoolPop {
     } finally {
       member.isCounted = false;
     }
-    for (const flow of this.#loading) member.resume(flow);
-    if (this.#loading.length > 0) this.#context.isPopLoading = claiming.isCut = true;
+    if (this.#loading.resume()) this.#context.isPopLoading = claiming.isCut = true;
     member.pool.finishPop(member);
     return this.#reason;
   }

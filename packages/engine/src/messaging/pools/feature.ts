@@ -68,7 +68,7 @@ export const POOLS: EngineFeature = {
     }),
   ],
   data: {
-    stateBytes: (state, tenant) => state.feature(PoolDefinitions).bytesByTenant.get(tenant),
+    stateBytes: (state, tenant) => state.feature(PoolDefinitions).stateBytesOf(tenant),
     otherBytes: null,
     removeTenant: removingRows(PoolDefinitions, (key) => ({
       kind: 'poolRowSet',

@@ -1,19 +1,36 @@
 // Finds the pool of a group.
 
 import type { PlanContext } from '../../state/plan-context.ts';
+import { PoolDefinitions } from '../../state/pools/definitions.ts';
 import { TOTAL } from '../../state/pools/keys.ts';
+import { PRIVATE_POOL_BYTES } from '../../state/pools/memory.ts';
 import type { Member } from '../../state/pools/pool.ts';
 import { changingPools, RunningPools } from '../../state/pools/running.ts';
 import { slotsOf } from '../../state/pools/slots.ts';
 import type { GroupState } from '../../state/queue-state.ts';
+import { featureGrowth } from '../../state/state-budget.ts';
 import type { State } from '../../state/state.ts';
 
 /** The member that decides a group's claims. Undefined for nearly every group: one without a pool and without priorities. */
 export function memberOf(state: State, group: GroupState): Member | undefined {
-  const mayHaveOne = group.seat !== undefined || group.queue.priorityCount > 0 || state.hasPools;
+  const mayHaveOne = group.seat !== undefined || state.hasPools;
   return mayHaveOne
     ? changingPools(state, () => state.feature(RunningPools).memberOf(group))
     : undefined;
+}
+
+/**
+ * The same for a pop that may choose between partitions. If the queue has priorities, a group in no pool gets a private
+ * one. While the state budget has no room for that, the group takes its partitions in turn, so its backlog is still worked off.
+ */
+export function choosingMemberOf(context: PlanContext, group: GroupState): Member | undefined {
+  const { state, quotas } = context;
+  const member = memberOf(state, group);
+  if (member !== undefined || group.queue.priorityCount === 0) return member;
+  const heldBytes = (): number => state.feature(PoolDefinitions).stateBytesOf(group.queue.tenant);
+  const growth = featureGrowth('pools', PRIVATE_POOL_BYTES, heldBytes);
+  if (quotas.refuseOverShare(context, growth) !== undefined) return undefined;
+  return changingPools(state, () => state.feature(RunningPools).addPrivate(group));
 }
 
 /** Whether the pool, if there is one, has a slot for a cursor's lease that has expired. */

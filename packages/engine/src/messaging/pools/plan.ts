@@ -9,6 +9,7 @@ import { pauseEndUs } from '../../state/flow-controls.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { POOL_ROW, PoolDefinitions, poolRowKey } from '../../state/pools/definitions.ts';
 import type { PoolName } from '../../state/pools/definitions.ts';
+import { runningBytes } from '../../state/pools/memory.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
@@ -51,7 +52,9 @@ export function planSetPool(
         `group ${shown(group)} of queue ${shown(queue)} is in pool ${shown(other)}: remove it there first`,
       );
   }
-  const result = setRow(context, poolRowKey(pool, POOL_ROW.DEFINITION), definition);
+  const result = setRow(context, poolRowKey(pool, POOL_ROW.DEFINITION), definition, {
+    otherBytes: runningBytes(definition) - runningBytes(old),
+  });
   return typeof result === 'string' ? { kind: 'setPool', result } : result;
 }
 
@@ -95,17 +98,12 @@ export function planPausePoolKey(
       'scope_denied',
       'a key or client token may only pause a key whose partitions it may all consume',
     );
-  if (key === '' && pauseEndUs(pause) === Infinity)
-    return refused(
-      'bad_request',
-      "the partition's name has no key for its pool, and the empty key cannot be resumed: send durationMs, or pause the partition",
-    );
   const stored = pools.settingsOf(pool, key)?.pause;
   const current = pauseEndUs(stored) > state.nowUs ? stored : undefined;
   const isUnchanged = pause ? pauseEndUs(pause) <= pauseEndUs(current) : current === undefined;
   const result = isUnchanged
     ? 'unchanged'
-    : setRow(context, poolRowKey(pool, POOL_ROW.PAUSE, key), pause, pause?.untilUs);
+    : setRow(context, poolRowKey(pool, POOL_ROW.PAUSE, key), pause, { dueUs: pause?.untilUs });
   if (typeof result !== 'string') return result;
   return { kind, result, pool: pool.name, key };
 }
@@ -139,25 +137,29 @@ function ownsKey({ narrowing }: Scope, definition: PoolDefinition, key: string):
   });
 }
 
+/** @param otherBytes what the row adds to the state beside its own bytes. */
 function setRow(
   context: PlanContext,
   key: Uint8Array,
   content: object | undefined,
-  dueUs?: number,
+  {
+    dueUs,
+    otherBytes = 0,
+  }: { readonly dueUs?: number | undefined; readonly otherBytes?: number } = {},
 ): 'changed' | 'unchanged' | Refused {
   const { state, scope, quotas } = context;
-  const { table, bytesByTenant } = state.feature(PoolDefinitions);
+  const pools = state.feature(PoolDefinitions);
+  const { table } = pools;
   const old = table.get(key)?.value;
   const value = content && encodeUtf8(JSON.stringify(content));
   if (old && value ? compareBytes(old, value) === 0 : old === value) return 'unchanged';
   const bytes = value === undefined ? 0 : table.growthOf(key, value.length);
-  const growth = featureGrowth('pools', bytes, () => bytesByTenant.get(scope.tenant) ?? 0);
-  // A worker pauses a key for a while when its provider asks for that, which a full quota must not prevent.
+  const growth = featureGrowth('pools', bytes + otherBytes, () => pools.stateBytesOf(scope.tenant));
+  // A worker pauses a key for a while when its provider asks for that, so such a pause may use the reserves.
+  const isFinishing = dueUs !== undefined;
   const refusal =
-    dueUs === undefined
-      ? (quotas.refuseKvGrowth(context, { rows: Number(old === undefined), bytes }) ??
-        quotas.refuseStateGrowth(context, growth))
-      : quotas.refuseStateGrowth(context, { ...growth, isFinishing: true });
+    quotas.refuseKvGrowth(context, { rows: Number(old === undefined), bytes, isFinishing }) ??
+    quotas.refuseStateGrowth(context, { ...growth, isFinishing });
   if (refusal !== undefined) return refusal;
   context.emit({ kind: 'poolRowSet', key, value, dueUs });
   return 'changed';

@@ -456,13 +456,15 @@ test('a pop that waits for the total is woken although another pop of its group 
   expect(driver.signals().map(({ queue }) => queue)).toContain('q');
 });
 
-test('the empty key is paused only for a duration, because no path can resume it', () => {
+test('the empty key is paused and resumed like any other', () => {
   const driver = new EngineDriver();
   setPool(driver);
+  driver.push({ queue: 'q', partition: 'no-slash' });
   const target = { queue: 'q', group: 'g', partition: 'no-slash' };
-  const pause = (pause) => driver.plan({ kind: 'pausePoolKey', target, pause });
-  expect(pause({})).toMatchObject({ code: 'bad_request' });
-  expect(pause({ durationMs: 1000 })).toMatchObject({ result: 'changed', key: '' });
+  expect(driver.plan({ kind: 'pausePoolKey', target, pause: {} })).toMatchObject({ key: '' });
+  expect(take(driver)).toEqual([]);
+  expect(pauseKey(driver, '', undefined)).toBe('changed');
+  expect(take(driver)).toHaveLength(1);
 });
 
 test('a push counts the work of moving its partitions in every group that keeps flows', () => {

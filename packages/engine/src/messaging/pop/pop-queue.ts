@@ -8,7 +8,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { claimWithinLimits, holdOf, isPartitionWaiting } from '../flow-control/throttle.ts';
 import { ensureRegistered, isCrowded } from '../groups/create.ts';
 import { claimFlows } from '../pools/claim.ts';
-import { memberOf } from '../pools/members.ts';
+import { choosingMemberOf } from '../pools/members.ts';
 import { problemOf } from '../pop-mode/claim.ts';
 import { limitForGroup, mayClaimMore } from './budget.ts';
 import { Candidates } from './candidates.ts';
@@ -69,7 +69,7 @@ function claimReady(
   claiming: Claiming,
   group: GroupState,
 ): EmptyReason | undefined {
-  const member = memberOf(context.state, group);
+  const member = choosingMemberOf(context, group);
   if (member !== undefined)
     return changingPools(context.state, () =>
       claimFlows(context, claiming, member, (firsts, row) =>

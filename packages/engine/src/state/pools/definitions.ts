@@ -10,6 +10,7 @@ import { addTo } from '../../tables/sums.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { StateBudget } from '../state-budget.ts';
 import type { State } from '../state.ts';
+import { PoolMemory, runningBytes } from './memory.ts';
 
 /** The kinds of rows. The letters are stored. */
 export const POOL_ROW = { OVERRIDE: 'o', DEFINITION: 'p', PAUSE: 'z' } as const;
@@ -46,14 +47,21 @@ export class PoolDefinitions {
   count = 0;
   /** From a tenant, a queue and a group to the name of their pool. Derived. */
   readonly #byGroup = new Map<string, string>();
+  readonly #memory: PoolMemory;
 
   constructor(state: State) {
+    this.#memory = state.feature(PoolMemory);
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
   /** Whether any key has an override or a pause. */
   get hasSettings(): boolean {
     return this.table.count > this.count;
+  }
+
+  /** A tenant's part of the state budget: its rows, and its running pools. */
+  stateBytesOf(tenant: string): number {
+    return (this.bytesByTenant.get(tenant) ?? 0) + (this.#memory.bytesByTenant.get(tenant) ?? 0);
   }
 
   get(pool: PoolName): PoolDefinition | undefined {
@@ -110,6 +118,7 @@ export class PoolDefinitions {
   ): void {
     if (definition === undefined) return;
     this.count += isAdded ? 1 : -1;
+    this.#memory.add(tenant, (isAdded ? 1 : -1) * runningBytes(definition));
     for (const { queue, group } of definition.groups) {
       if (isAdded) this.#byGroup.set(groupKey(tenant, queue, group), name);
       else this.#byGroup.delete(groupKey(tenant, queue, group));

@@ -29,6 +29,9 @@ export class PoolKeys {
   /** By row, only for the keys that have some. */
   readonly #settings = new Map<number, KeySettings>();
   readonly #hashKey = new Uint32Array(4);
+  readonly #lastName = new Uint8Array(64);
+  #lastLength = -1;
+  #lastHash = 0;
   readonly #state: State;
   readonly #definitions: PoolDefinitions;
   readonly #pool: PoolName | undefined;
@@ -45,18 +48,31 @@ export class PoolKeys {
 
   /** The row of the key with this name. It is 0 if there is none and `creates` is false. */
   find(name: Uint8Array, from: number, toExclusive: number, creates: boolean): number {
-    const { words, nowUs } = this.#state;
-    hash128(this.#hashKey, name, from, toExclusive, words, 0);
-    const hash = (words[0]! >>> 12) * 2 ** 32 + words[1]!;
-    const known = this.#keyOfHash(hash, words[1]!);
+    const { nowUs } = this.#state;
+    const hash = this.#hashOf(name, from, toExclusive);
+    const known = this.#keyOfHash(hash, hash >>> 0);
     if (known !== 0 || !creates) return known;
     const key = this.rows.add();
-    this.#byHash.insert(words[1]!, key);
+    this.#byHash.insert(hash >>> 0, key);
     this.rows.set(key, KEY.HASH, hash);
     this.rows.set(key, KEY.PASS, this.pass);
     this.rows.set(key, KEY.SERVED_US, nowUs);
     if (this.#definitions.hasSettings) this.readSettings(key, name.subarray(from, toExclusive));
     return key;
+  }
+
+  /** A key with a large backlog comes many times in a row, so the latest name keeps its hash. */
+  #hashOf(name: Uint8Array, from: number, toExclusive: number): number {
+    const [last, length] = [this.#lastName, toExclusive - from];
+    let same = 0;
+    while (same < length && length === this.#lastLength && last[same] === name[from + same])
+      same += 1;
+    if (same === this.#lastLength && same === length) return this.#lastHash;
+    const { words } = this.#state;
+    hash128(this.#hashKey, name, from, toExclusive, words, 0);
+    this.#lastLength = length <= last.length ? length : -1;
+    for (let i = same; i < this.#lastLength; i += 1) last[i] = name[from + i]!;
+    return (this.#lastHash = (words[0]! >>> 12) * 2 ** 32 + words[1]!);
   }
 
   #keyOfHash(hash: number, low: number): number {

@@ -9,11 +9,10 @@ import type { State } from '../state.ts';
 import { WORK, chargeWork } from '../work.ts';
 import { FlowOrder } from './flow-order.ts';
 import type { PoolKeys } from './keys.ts';
+import { PopRhythm } from './pop-rhythm.ts';
 import { Priorities } from './priorities.ts';
+import { ORDINALS, ReadySet } from './ready-set.ts';
 import { FLOW, KEY, OUTSIDE } from './rows.ts';
-
-/** A ready partition is one number: its flow times this, plus its ordinal. */
-const ORDINALS = 2 ** 27;
 
 /** What a member needs of its pool. */
 export interface MemberHost {
@@ -31,6 +30,9 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   readonly position: number;
   readonly order: FlowOrder;
   readonly loads = new LoadWait();
+  readonly rhythm = new PopRhythm();
+  /** As `FLOW.MISSES`, for the total, and for pops of one partition, whose flows do not last. */
+  misses = 0;
   /** Whether its flows have replaced the group's ready ring. */
   isActive = false;
   /** While it is set, the slots of new leases are counted already. */
@@ -41,15 +43,22 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   hasPinnedPop = false;
   /** False if its latest pop committed on delivery, so that it waits only for tokens. */
   takesSlots = true;
+  /** Whether it has had a pop that takes slots, so that a flow may wait for one. */
+  hasLeased = false;
+  /** Whether a pop that commits on delivery may be waiting, although later ones have taken slots. */
+  hasCommittingPop = false;
   /** Its turn among the members that wait for the pool's total, or 0 if it has claimed since it last waited. */
   turn = 0;
   isWaiting = false;
-  /** The number of its flows that wait for their key. */
-  waitingFlows = 0;
+  /** By how many ordinals a flow is usually ahead of the others after a claim from a segment, or 0. */
+  coldDistance = 0;
   /** Why the pool refused it last. */
   refusal: EmptyReason = 'empty';
   /** A flow takes its partitions in a circle by their ordinals, which is about the order of their segments. */
-  readonly #ready = new SortedRows(1);
+  readonly #ready = new ReadySet();
+  /** Its flows that wait for their key, and the one that {@link someWaiting} returned last. */
+  readonly #waiting = new SortedRows(1);
+  #lastListed = 0;
   readonly #pattern: KeyPattern | undefined;
   readonly #state: State;
   readonly #priorities: Priorities;
@@ -79,6 +88,19 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
 
   get heldBy(): EmptyReason | undefined {
     return this.isWaiting || this.waitingFlows > 0 ? this.refusal : undefined;
+  }
+
+  /** The number of its flows that wait for their key. */
+  get waitingFlows(): number {
+    return this.#waiting.count;
+  }
+
+  /** Up to `count` of those flows. They take turns. */
+  *someWaiting(count: number): Generator<number> {
+    for (let left = Math.min(count, this.#waiting.count); left > 0; left -= 1) {
+      const next = this.#waiting.ceiling([this.#lastListed + 1]) ?? this.#waiting.first([]);
+      if (next !== undefined) yield (this.#lastListed = next[0]!);
+    }
   }
 
   get readyCount(): number {
@@ -119,7 +141,7 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
     const { flows } = this.pool.keys;
     const key = this.keyOf(row, true);
     const flow = this.flowOf(key, this.priorityOf(row));
-    if (!this.#ready.add([flow * ORDINALS + ordinal])) return;
+    if (!this.#ready.add(flow * ORDINALS + ordinal)) return;
     flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) + 1);
     this.#removeFromOthers(key, ordinal, flow);
   }
@@ -164,34 +186,36 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   /** The ordinal that a flow has next, from its position or from `from` on. It is -1 if the flow is empty. */
   nextOf(flow: number, from = this.pool.keys.flows.get(flow, FLOW.POSITION)): number {
     const base = flow * ORDINALS;
-    let found = (this.#ready.ceiling([base + from])?.[0] ?? Infinity) - base;
-    if (found >= ORDINALS) found = (this.#ready.ceiling([base])?.[0] ?? Infinity) - base;
+    let found = this.#ready.ceiling(base + from) - base;
+    if (found >= ORDINALS) found = this.#ready.ceiling(base) - base;
     return found < ORDINALS ? found : -1;
   }
 
   /** Takes a partition out of a flow. The caller removes the flow once it has no more use for it. */
   take(flow: number, ordinal: number): boolean {
     const { flows } = this.pool.keys;
-    if (!this.#ready.delete([flow * ORDINALS + ordinal])) return false;
+    if (!this.#ready.delete(flow * ORDINALS + ordinal)) return false;
     flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) - 1);
     return true;
   }
 
   /** The ordinals of all ready partitions. */
   *ordinals(): Generator<number> {
-    for (const [number] of this.#ready.rows([])) yield number! % ORDINALS;
+    const ready = this.#ready;
+    for (let it = ready.ceiling(0); it < Infinity; it = ready.ceiling(it + 1)) yield it % ORDINALS;
   }
 
   /** Takes a flow out of the order until its key has room. */
   wait(flow: number): void {
     if (this.pool.keys.flows.get(flow, FLOW.PLACE) < 0) return;
     this.order.remove(flow, OUTSIDE.WAITING);
-    this.#countWaiting(1);
+    this.#countWaiting(flow, 1);
   }
 
   /** Puts a flow back into the order. */
   resume(flow: number): void {
-    if (this.pool.keys.flows.get(flow, FLOW.PLACE) === OUTSIDE.WAITING) this.#countWaiting(-1);
+    if (this.pool.keys.flows.get(flow, FLOW.PLACE) === OUTSIDE.WAITING)
+      this.#countWaiting(flow, -1);
     this.#rank(flow);
     this.order.add(flow);
     this.removeIfEmpty(flow);
@@ -241,8 +265,8 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
         return this.removeIfEmpty(flow);
   }
 
-  #countWaiting(change: number): void {
-    this.waitingFlows += change;
+  #countWaiting(flow: number, change: number): void {
+    this.#waiting.toggle([flow], change);
     this.pool.waitingFlows += change;
   }
 

@@ -14,10 +14,8 @@ import { compareFlows } from './flow-order.ts';
 import { TOTAL } from './keys.ts';
 import type { PoolKeys } from './keys.ts';
 import type { MemberHost, PoolMember } from './member.ts';
+import { afterMiss } from './pop-rhythm.ts';
 import { FLOW, KEY, OUTSIDE } from './rows.ts';
-
-/** How long room is kept for a group whose workers may have left. */
-const RESERVED_US = 100_000;
 
 /** The most keys whose timers one call ends. */
 const TIMERS_AT_ONCE = 4096;
@@ -111,19 +109,23 @@ export class Pool implements MemberHost, PoolTimers {
     return room;
   }
 
-  /** Call it after a flow has claimed, once its slots and tokens are taken. */
-  claimed(member: Member, flow: number, messages: number, takesSlots: boolean): void {
+  /**
+   * Call it after a flow has claimed, once its slots and tokens are taken.
+   * @param cost in messages.
+   */
+  claimed(member: Member, flow: number, cost: number, takesSlots: boolean): void {
     const { keys } = this;
     const { nowUs } = this.#state;
     const key = keys.flows.get(flow, FLOW.KEY);
     keys.pass = Math.max(keys.pass, keys.rows.get(key, KEY.PASS));
-    keys.rows.set(key, KEY.PASS, keys.pass + messages / keys.weightOf(key));
+    keys.rows.set(key, KEY.PASS, keys.pass + cost / keys.weightOf(key));
     keys.rows.set(key, KEY.SERVED_US, nowUs);
     keys.rows.set(key, KEY.IS_OPEN, 0);
     this.#isTotalOpen = false;
     this.#reorder(key);
     keys.flows.set(flow, FLOW.TURN, 0);
-    member.turn = 0;
+    keys.flows.set(flow, FLOW.MISSES, 0);
+    member.turn = member.misses = 0;
     // Its parked pops must ask again, because only a refusal makes it wait for the total.
     if (member.isWaiting) this.#wake(member);
     this.#stopWaiting(member);
@@ -160,6 +162,7 @@ export class Pool implements MemberHost, PoolTimers {
   }
 
   reviewTotal(): void {
+    this.#wakeCommitting();
     this.#schedule(TOTAL, 0);
     this.#offerTotal(this.#state.nowUs);
   }
@@ -176,8 +179,18 @@ export class Pool implements MemberHost, PoolTimers {
         this.keys.removeIfIdle(key);
       }
     }
+    this.#wakeCommitting();
     const next = this.#timers.first([]);
     if (next !== undefined) this.#state.flow.poolWaits.schedule(this.#number, next[0]!);
+  }
+
+  /** Tokens or the end of a pause may serve such a pop, even if its group's flows go on waiting for slots. */
+  #wakeCommitting(): void {
+    for (const member of this.members) {
+      if (member?.hasCommittingPop !== true || !member.takesSlots) continue;
+      member.hasCommittingPop = false;
+      wakeGroup(this.#state, member.group);
+    }
   }
 
   /** The group that has left its reservation unused loses its turn. */
@@ -186,14 +199,20 @@ export class Pool implements MemberHost, PoolTimers {
     if (key === TOTAL) {
       if (this.#reservedFor === undefined) return;
       this.#reservedFor.turn = 0;
+      this.#reservedFor.misses = afterMiss(this.#reservedFor.misses);
       this.#isTotalOpen = true;
       return;
     }
     const position = keys.rows.get(key, KEY.RESERVED_FOR) - 1;
     if (position < 0) return;
     keys.rows.set(key, KEY.IS_OPEN, 1);
-    for (const flow of keys.flowsOf(key))
-      if (keys.flows.get(flow, FLOW.MEMBER) === position) keys.flows.set(flow, FLOW.TURN, 0);
+    const own = keys.flowsOf(key).filter((it) => keys.flows.get(it, FLOW.MEMBER) === position);
+    for (const flow of own) {
+      keys.flows.set(flow, FLOW.TURN, 0);
+      keys.flows.set(flow, FLOW.MISSES, afterMiss(keys.flows.get(flow, FLOW.MISSES)));
+    }
+    const member = this.members[position]!;
+    if (!member.isActive) member.misses = afterMiss(member.misses);
   }
 
   /** @param kept how many slots and tokens are kept for another group. */
@@ -304,7 +323,8 @@ export class Pool implements MemberHost, PoolTimers {
     );
     const member = this.members[flows.get(best, FLOW.MEMBER)]!;
     if (this.members.length > 1) {
-      this.#schedule(key, nowUs + RESERVED_US);
+      const misses = member.isActive ? flows.get(best, FLOW.MISSES) : member.misses;
+      this.#schedule(key, nowUs + member.rhythm.reservedUs(misses));
       rows.set(key, KEY.RESERVED_FOR, member.position + 1);
       rows.set(key, KEY.RESERVED_PRIORITY, flows.get(best, FLOW.PRIORITY));
     }
@@ -335,7 +355,7 @@ export class Pool implements MemberHost, PoolTimers {
     });
     this.#stopWaiting(best);
     if (this.members.length > 1) {
-      this.#schedule(TOTAL, nowUs + RESERVED_US);
+      this.#schedule(TOTAL, nowUs + best.rhythm.reservedUs(best.misses));
       this.#reservedFor = best;
     }
     this.#wake(best);

@@ -37,7 +37,11 @@ export const FLOW = {
   PASS: 8,
   /** Its turn among the flows that wait for their key, or 0 if it has claimed since it last waited. */
   TURN: 9,
-  WIDTH: 10,
+  /** The turns that it has taken beyond its share to read segments together with other flows. It may be negative. */
+  DEBT: 10,
+  /** The reservations that were kept for it in vain since its latest claim. */
+  MISSES: 11,
+  WIDTH: 12,
 } as const;
 
 /** Why a flow is not in its member's order. */

@@ -10,6 +10,7 @@ import { POOL_ROW, PoolDefinitions } from './definitions.ts';
 import type { PoolName } from './definitions.ts';
 import { PoolKeys } from './keys.ts';
 import { PoolMember } from './member.ts';
+import { PoolMemory, PRIVATE_POOL_BYTES } from './memory.ts';
 import { Pool } from './pool.ts';
 import type { Member } from './pool.ts';
 import { eachSlotHolder } from './slots.ts';
@@ -30,6 +31,24 @@ export class NamedPool extends Pool {
     this.name = name;
     this.definition = definition;
     this.members.length = definition.groups.length;
+  }
+}
+
+/** The pool of one group, for its priorities. */
+class PrivatePool extends Pool {
+  readonly #memory: PoolMemory;
+  readonly #tenant: string;
+
+  constructor(state: State, tenant: string) {
+    super(state, new PoolKeys(state, undefined, NO_LIMITS));
+    this.#memory = state.feature(PoolMemory);
+    this.#tenant = tenant;
+    this.#memory.add(tenant, PRIVATE_POOL_BYTES);
+  }
+
+  override dissolve(): void {
+    if (!this.isDissolved) this.#memory.add(this.#tenant, -PRIVATE_POOL_BYTES);
+    super.dissolve();
   }
 }
 
@@ -67,23 +86,23 @@ export class RunningPools {
     return pool;
   }
 
-  /** A group's member of its pool. If the group is in none and its queue has priorities, it gets a pool of its own. */
+  /** A group's member of its pool, which may be a private one. */
   memberOf(group: GroupState): Member | undefined {
     const seat = group.seat as Member | undefined;
     if (seat?.pool instanceof NamedPool && this.#isCurrent(seat.pool)) return seat;
-    const { tenant, base, priorityCount } = group.queue;
+    const { tenant, base } = group.queue;
     const name = this.#definitions.poolOf(tenant, base.name, group.name);
     if (name !== undefined) this.get({ tenant, name });
-    if (group.seat === undefined && priorityCount > 0) {
-      const pool = new Pool(this.#state, new PoolKeys(this.#state, undefined, NO_LIMITS));
-      group.seat = pool.members[0] = new PoolMember(this.#state, pool, {
-        group,
-        position: 0,
-        pattern: undefined,
-      });
-      this.#countSlots([group]);
-    }
     return group.seat as Member | undefined;
+  }
+
+  /** Gives a group that is in no pool one of its own, until its queue has no priorities left. */
+  addPrivate(group: GroupState): Member {
+    const pool: Pool = new PrivatePool(this.#state, group.queue.tenant);
+    const member = new PoolMember(this.#state, pool, { group, position: 0, pattern: undefined });
+    group.seat = pool.members[0] = member;
+    this.#countSlots([group]);
+    return member;
   }
 
   /** Replaces a group's ready ring by flows, which a walk over its partitions fills. */

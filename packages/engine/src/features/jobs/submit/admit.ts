@@ -17,7 +17,7 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { QueueState } from '../../../state/queue-state.ts';
 import type { GrowthPart } from '../../../state/state-budget.ts';
 import { OBJECT_BYTES } from '../../../state/tenancy/object-bytes.ts';
-import { WORK, partitionWork } from '../../../state/work.ts';
+import { WORK, flowWork, partitionWork } from '../../../state/work.ts';
 import { refuseDemandOverQuota } from '../../quotas/enforce.ts';
 import { refuseBeyondHorizon, refuseKvGrowth } from '../../quotas/feature-limits.ts';
 import { queueHolder } from '../../quotas/holders.ts';
@@ -308,7 +308,8 @@ class Admission {
       (queue === undefined ? newQueueCost(item.queue).bytes : 0) +
       (queue?.laneCount ? LANE_APPEND_BYTES : 0);
     this.work +=
-      (queue === undefined ? WORK.NEW_QUEUE : partitionWork(queue)) + dependsOn.length * WORK.ROW;
+      (queue === undefined ? WORK.NEW_QUEUE : partitionWork(queue) + flowWork(queue)) +
+      dependsOn.length * WORK.ROW;
     this.growthBytes +=
       JOB_BYTES +
       names +
