@@ -57,6 +57,7 @@ const MODES: readonly Rule[] = [
     await scene.fill(1);
     const mode = await scene.get(modePath(scene));
     expect(mode).toMatchObject({ mode: 'ordered', version: 0, state: 'active' });
+    expect(mode).toMatchObject({ options: { maxUnsettled: 10_000 }, unsettledLimit: null });
   }),
   rule('§16 an unknown queue is 404 and is not created', async (scene) => {
     expect((await scene.send('PUT', modePath(scene), { mode: 'pop' })).status).toBe(404);
@@ -74,7 +75,7 @@ const MODES: readonly Rule[] = [
       maxUnsettled: 2000,
       backoffMs: [5],
     });
-    expect(response).toMatchObject({ version: 2, previousMode: 'pop' });
+    expect(response).toMatchObject({ version: 2, previousMode: 'pop', unsettledLimit: 2000 });
   }),
   ...[
     { maxUnsettled: 5, maxInFlight: 6 },

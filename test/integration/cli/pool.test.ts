@@ -67,6 +67,7 @@ test('doctor reports partitions that do not match the pattern', async () => {
 test('export and apply carry pools with their overrides', async () => {
   const [from, to] = [await start(), await startCli()];
   await from.run('pool key llm 007 --concurrency 50 --rate 9/s,burst=2');
+  await from.queen.admin.setPoolKey('llm', '', { weight: 2 });
   const input = (await from.run('export')).out;
   expect((await to.run('apply -f -', { input })).out).toMatch(/llm +created/);
   expect((await to.run('export')).out).toBe(input);

@@ -2,6 +2,7 @@
 
 import { PauseKeyError } from '@queen-ts/client';
 import type { Queen } from '@queen-ts/client';
+import { findPoolOverride } from '@queen-ts/client/internal';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { numbered, useSdk } from './fixture.ts';
@@ -38,6 +39,33 @@ test('a pool, its overrides and its pauses are set, read and removed', async () 
   await expect(admin.deletePool(name, key as never)).rejects.toThrow('deletePoolKey()');
   expect(await admin.deletePool(name)).toEqual({ deleted: true });
   await expect(admin.getPool(name)).rejects.toMatchObject({ code: 'pool_not_found' });
+});
+
+test.each(['', '.', '..', '-'])('the key %j is paused, limited and listed', async (key) => {
+  const { queen, queue } = await scene();
+  const { admin } = queen;
+  await admin.setPool('p', POOL);
+  const partition = key === '' ? 'no-slash' : `${key}/1`;
+  await queue().send(1, { partition });
+  expect(await admin.pausePoolKey('p', key)).toMatchObject({ changed: true, key });
+  expect(await queue().wait(false).pop()).toEqual([]);
+  await admin.resumePoolKey('p', key);
+  expect(await queue().wait(false).pop()).toMatchObject([{ partition }]);
+  for (const it of [key, 'z']) await admin.setPoolKey('p', it, { weight: 3 });
+  expect(await admin.getPoolKey('p', key)).toMatchObject({ key, slots: 1, weight: 3 });
+  expect(await findPoolOverride(admin, 'p', key)).toMatchObject({ weight: 3 });
+  const { next: after } = await admin.listPoolOverrides('p', { limit: 1 });
+  expect((await admin.listPoolOverrides('p', { after })).overrides).toMatchObject([{ key: 'z' }]);
+  expect(await admin.deletePoolKey('p', key)).toEqual({ changed: true });
+});
+
+test('a pool and an override are checked without being stored', async () => {
+  const { admin } = (await scene()).queen;
+  await admin.checkConfiguration({ name: 'p', pool: POOL, poolKey: { weight: 2 } });
+  const pool = { ...POOL, key: '{key}{key}' };
+  await expect(admin.checkConfiguration({ name: 'p', pool })).rejects.toThrow('{key}');
+  await expect(admin.checkConfiguration({ poolKey: { weight: 0 } })).rejects.toThrow('weight');
+  expect((await admin.listPools()).pools).toEqual([]);
 });
 
 describe('a priority', () => {

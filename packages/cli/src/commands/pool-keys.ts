@@ -47,7 +47,7 @@ export function addKeys(parent: Command, context: CliContext): void {
       flags.map((it) => `queen-ts pool ${name} llm acme${it}`),
     )
       .argument('<pool>', 'the pool', parseName)
-      .argument('<key>', 'the key', parseName);
+      .argument('<key>', 'the key, or "" for the partitions that do not match the pattern');
 
   declare(
     'key',
@@ -84,7 +84,7 @@ export function addKeys(parent: Command, context: CliContext): void {
           const verb = state.changed ? 'is paused' : 'was already paused';
           out.result(
             state,
-            `Key ${key} of ${pool} ${verb}${state.pause ? ` ${pauseText(state.pause)}` : ''}.`,
+            `Key ${keyText(key)} of ${pool} ${verb}${state.pause ? ` ${pauseText(state.pause)}` : ''}.`,
           );
         }),
     );
@@ -95,7 +95,7 @@ export function addKeys(parent: Command, context: CliContext): void {
         const state = await queen.admin.resumePoolKey(pool, key);
         out.result(
           state,
-          `Key ${key} of ${pool} ${state.changed ? 'is resumed' : 'was not paused'}.`,
+          `Key ${keyText(key)} of ${pool} ${state.changed ? 'is resumed' : 'was not paused'}.`,
         );
       }),
   );
@@ -151,7 +151,7 @@ async function change(
 async function show({ queen, out }: Session, pool: string, key: string): Promise<void> {
   const use = await queen.admin.getPoolKey(pool, key);
   out.record(use, [
-    ['Key', key],
+    ['Key', keyText(key)],
     ['Slots', slotsText(use)],
     ['Rate', rateText(use.rate) ?? OFF],
     ['Weight', use.weight],

@@ -39,6 +39,15 @@ const weight = checked<number>(
 
 const LIMITS = { concurrency: positive, rate };
 
+const OVERRIDE = mapping({ key: text, ...LIMITS, weight });
+
+/** Unlike other names, a key may be empty. */
+const overrideField: Field<Override> = (reading, node, name) => {
+  const { key, ...own } = OVERRIDE(reading, node, name);
+  if (key === undefined) throw reading.fail(node, `key is missing in ${name}`);
+  return { key, ...own };
+};
+
 const POOL = mapping(
   {
     kind: text,
@@ -47,7 +56,7 @@ const POOL = mapping(
     groups: list(mapping({ queue: text, group: text, key: pattern }, 'queue')),
     perKey: mapping(LIMITS),
     total: mapping(LIMITS),
-    overrides: list(mapping({ key: text, ...LIMITS, weight }, 'key')),
+    overrides: list(overrideField),
   },
   'name',
   'key',
@@ -136,12 +145,11 @@ export async function planPool(
     .filter((it) => it.changes.length > 0)
     .sort((a, b) => Number(a.override !== undefined) - Number(b.override !== undefined));
   const check = async (): Promise<void> => {
-    // The limits of a pool have the same ranges as those of a group.
-    const all = [perKey, total, ...ofKeys.map((it) => it.override)].flatMap((it) =>
-      it ? JSON.stringify({ rate: it.rate, maxInFlight: it.concurrency }) : [],
-    );
-    for (const limits of new Set(all))
-      await checkValues(queen, { queue: groups[0]!.queue, name, limits: JSON.parse(limits) });
+    await checkValues(queen, { name, pool: wanted });
+    for (const it of new Set(
+      ofKeys.flatMap(({ override }) => (override ? JSON.stringify(override) : [])),
+    ))
+      await checkValues(queen, { poolKey: JSON.parse(it) });
   };
   const execute = async (): Promise<void> => {
     if (ofPool.length > 0) await queen.admin.setPool(name, wanted);

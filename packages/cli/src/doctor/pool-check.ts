@@ -4,10 +4,9 @@ import type { Queen, QueenError } from '@queen-ts/client';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 
-/** The most pools, and the most keys of one, that the broker lists at once. */
+/** The most pools that the broker lists at once. */
 const LISTED_MAX = 1000;
 
-/** It sees the empty key only among the busiest, because no URL can name it. */
 export async function checkPools({ admin }: Queen): Promise<Finding> {
   const list = await admin.listPools({ limit: LISTED_MAX }).catch((error: QueenError) => {
     if (error.code !== 'no_such_route' && error.status !== 403) throw error;
@@ -15,11 +14,11 @@ export async function checkPools({ admin }: Queen): Promise<Finding> {
   });
   const problems: string[] = [];
   for (const { name } of list?.pools ?? []) {
-    const use = await admin.listPoolKeys(name, { limit: LISTED_MAX }).catch((error: QueenError) => {
+    const use = await admin.getPoolKey(name, '').catch((error: QueenError) => {
       if (error.code !== 'pool_not_found') throw error;
       return undefined;
     });
-    if (use?.keys.some(({ key }) => key === ''))
+    if (use !== undefined && use.slots + use.ready > 0)
       problems.push(`pool ${name} has partitions that do not match its pattern, and share one key`);
   }
   return warnOf(

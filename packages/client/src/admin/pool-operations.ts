@@ -93,17 +93,17 @@ export class PoolOperations extends QueueOperations {
     key: string,
     override: PoolOverride,
   ): Promise<{ changed: boolean }> {
-    return this.#http.configure('PUT', api`/pools/${pool}/keys/${key}`, override);
+    return this.#http.configure('PUT', keyPath(pool, key), override);
   }
 
   /** Gives a key the pool's limits again. Its pause stays. */
   async deletePoolKey(pool: string, key: string): Promise<{ changed: boolean }> {
-    return this.#http.write('DELETE', api`/pools/${pool}/keys/${key}`);
+    return this.#http.write('DELETE', keyPath(pool, key));
   }
 
   /** What a key uses, what holds it back, and who holds its slots. An idle key uses nothing. */
   async getPoolKey(pool: string, key: string): Promise<PoolKeyDetail> {
-    return this.#http.get(api`/pools/${pool}/keys/${key}`);
+    return this.#http.get(keyPath(pool, key));
   }
 
   /** The busiest keys, followed by idle ones with a pause or an override. */
@@ -118,11 +118,18 @@ export class PoolOperations extends QueueOperations {
 
   /** Stops delivery for one key in all groups of the pool. It never shortens a pause that is in force. */
   async pausePoolKey(pool: string, key: string, options: PauseOptions = {}): Promise<PoolKeyPause> {
-    return this.#http.write('POST', api`/pools/${pool}/keys/${key}/pause`, options);
+    return this.#http.write('POST', keyPath(pool, key, '/pause'), options);
   }
 
   /** Ends the pause of a key. Those of queues, groups and partitions stay. */
   async resumePoolKey(pool: string, key: string): Promise<PoolKeyPause> {
-    return this.#http.write('POST', api`/pools/${pool}/keys/${key}/resume`);
+    return this.#http.write('POST', keyPath(pool, key, '/resume'));
   }
+}
+
+/** No path can hold the empty key, `.` or `..`, so the query does. */
+function keyPath(pool: string, key: string, action = ''): string {
+  return key === '' || key === '.' || key === '..'
+    ? api`/pools/${pool}/keys/-` + action + queryString({ key })
+    : api`/pools/${pool}/keys/${key}` + action;
 }

@@ -10,11 +10,12 @@ export async function findPoolOverride(
 ): Promise<PoolOverride> {
   // A key sorts after its prefixes.
   const prefix = key.replace(/.$/su, '');
-  for (let after: string | undefined = prefix; after?.startsWith(prefix);) {
+  let after = prefix || undefined;
+  do {
     const { overrides, next } = await admin.listPoolOverrides(pool, { after, limit: 1000 });
     const found = overrides.find((it) => it.key === key);
     if (found) return { concurrency: found.concurrency, rate: found.rate, weight: found.weight };
     after = next;
-  }
+  } while (after?.startsWith(prefix));
   return {};
 }

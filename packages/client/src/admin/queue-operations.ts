@@ -105,7 +105,7 @@ export class QueueOperations {
     await this.#http.configure('POST', api`/resources/quota`, quota);
   }
 
-  /** Throws if the broker would refuse a value in these request bodies. `name` is that of the group or schedule. */
+  /** Throws if the broker would refuse a value in these request bodies. `name` is that of the group, schedule or pool. */
   async checkConfiguration(
     bodies: Partial<
       Record<
@@ -117,7 +117,9 @@ export class QueueOperations {
         | 'ephemeral'
         | 'quota'
         | 'key'
-        | 'connections',
+        | 'connections'
+        | 'pool'
+        | 'poolKey',
         object
       >
     > & {

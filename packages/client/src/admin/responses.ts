@@ -728,6 +728,8 @@ export interface ModeState {
     readonly lateAck?: 'reject' | 'accept';
     readonly deadLetter?: 'inherit' | 'on' | 'off';
   };
+  /** The `maxUnsettled` that is in force, or null. `options` has a number even if none was set. */
+  readonly unsettledLimit?: number | null;
 }
 
 /** A timer that has neither fired nor been cancelled. */

@@ -19,13 +19,16 @@ interface KeyProps {
   readonly use: PoolKey;
 }
 
-/** The buttons of a row. The empty key has none, because no URL can name it. */
+function labelOf(key: string): string {
+  return key === '' ? 'the names that do not match' : key;
+}
+
+/** The buttons of a row. */
 export function KeyActions({ pool, use }: KeyProps): ReactNode {
   const { key, pause } = use;
-  if (key === '') return null;
   const resume = async (): Promise<string> => {
     await queen.admin.resumePoolKey(pool.name, key);
-    return `Resumed ${key}.`;
+    return `Resumed ${labelOf(key)}.`;
   };
   return (
     <>
@@ -33,17 +36,19 @@ export function KeyActions({ pool, use }: KeyProps): ReactNode {
         <Action label="Pause" needs="write" look="small">
           <PauseForm
             scope="key"
-            name={key}
+            name={labelOf(key)}
             pause={(options) => queen.admin.pausePoolKey(pool.name, key, options)}
           >
-            No group of <Subject>{pool.name}</Subject> gets messages of <Subject>{key}</Subject>.
+            No group of <Subject>{pool.name}</Subject> gets messages of{' '}
+            <Subject>{labelOf(key)}</Subject>.
           </PauseForm>
         </Action>
       ) : (
         <Action label="Resume" needs="write" look="small">
           <Confirm title="Resume key" verb="Resume" run={resume}>
             <p>
-              This ends the pause of <Subject>{key}</Subject>. Waiting workers get messages at once.
+              This ends the pause of <Subject>{labelOf(key)}</Subject>. Waiting workers get messages
+              at once.
             </p>
             {pause.by && (
               <p>
@@ -92,13 +97,13 @@ function OverrideForm({
       rate: rateOf(rate),
       weight: numberOf(weight),
     });
-    return `Saved the limits of ${key}.`;
+    return `Saved the limits of ${labelOf(key)}.`;
   };
   return (
     <Confirm title="Change limits" verb="Save" run={run}>
       <p>
-        They hold for <Subject>{key}</Subject> in all groups of the pool. With an empty field, it
-        has the pool’s limit.
+        They hold for <Subject>{labelOf(key)}</Subject> in all groups of the pool. With an empty
+        field, it has the pool’s limit.
       </p>
       <Field
         label="Slots"

@@ -35,6 +35,8 @@ import { readLimits } from '../flow-control/flow-control.ts';
 import { checkKey } from '../keys/keys.ts';
 import { checkedName } from '../schedules/reads.ts';
 import { readDefinition } from '../schedules/writes.ts';
+import { readDefinition as readPoolDefinition, readOverride } from '../pools/definition.ts';
+import { checkedPoolName } from '../pools/pools.ts';
 import { ModeBody } from '../pop-mode/schemas.ts';
 import { readQuotaBody } from '../quotas/quota-body.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
@@ -68,11 +70,13 @@ export const CheckBody = z.object({
   ephemeral: bodyOf('POST /ephemeral/configure'),
   quota: bodyOf('POST /resources/quota'),
   key: bodyOf('POST /api/cp/keys'),
+  pool: bodyOf('PUT /pools/{name}'),
+  poolKey: bodyOf('PUT /pools/{name}/keys/{key}'),
   where: Where,
   connections: Connections.optional().describe(
     'All sources and the notice queue of several queues, in the order in which they would be configured.',
   ),
-  name: z.string().optional().describe('The name of the group or schedule.'),
+  name: z.string().optional().describe('The name of the group, schedule or pool.'),
   queue: z.string().optional().describe('The queue of the group.'),
 });
 
@@ -93,6 +97,8 @@ const BODIES = [
   'key',
   'where',
   'connections',
+  'pool',
+  'poolKey',
 ] as const;
 const FIELDS = new FieldNames(CheckBody.keyof().options);
 
@@ -119,6 +125,8 @@ export async function checkConfiguration(
     key,
     filter,
     connections,
+    pool,
+    poolKey,
   ] = bodies;
   if (!bodies.some(Boolean))
     throw new BrokerError(
@@ -137,6 +145,8 @@ export async function checkConfiguration(
   const declaration = ephemeral && parseEphemeralConfigure(ephemeral);
   if (declaration && 'kind' in declaration)
     throw new BrokerError(declaration.code, declaration.message);
+  if (pool) readPoolDefinition(checkedPoolName(text('name')), pool);
+  if (poolKey) readOverride(poolKey);
   if (quota) readQuotaBody(quota);
   if (key) await checkKey(edge, { exchange, body: key });
   if (connections) await checkSeries(edge, connections);

@@ -73,7 +73,7 @@ const ROUTES: readonly RouteRecord[] = [
     id: 'checkConfiguration',
     input: { countsValuesFirst: true },
     section: 'Queues',
-    summary: 'Checks the settings of a queue, group, schedule or key, and changes nothing.',
+    summary: 'Checks the settings of a queue, group, schedule, pool or key, and changes nothing.',
     body: {
       schema: CheckBody,
       isRequired: true,

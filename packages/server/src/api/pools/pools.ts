@@ -29,16 +29,23 @@ const KEY_BYTES = 2048;
 
 /** The name in `/api/v1/pools/:pool`. */
 function poolOf(exchange: Exchange): string {
-  return nameIn(exchange, 3, "a pool's name", POOL_LIMITS.nameLengthMax);
+  return checkedPoolName(pathSegment(exchange, 3));
 }
 
-/** The names in `/api/v1/pools/:pool/keys/:key`. */
+/** The names in `/api/v1/pools/:pool/keys/:key`. The query names a key that no path can hold. */
 function keyOf(exchange: Exchange): { pool: string; key: string } {
-  return { pool: poolOf(exchange), key: nameIn(exchange, 5, 'a key', POOL_LIMITS.keyLengthMax) };
+  const [inPath, inQuery] = [pathSegment(exchange, 5), queryOf(exchange).text('key')];
+  if (inQuery !== undefined && inPath !== '-')
+    throw new BrokerError('bad_request', 'with the parameter key, the key in the path must be "-"');
+  const key = checkedLength(inQuery ?? inPath, 'a key', POOL_LIMITS.keyLengthMax);
+  return { pool: poolOf(exchange), key };
 }
 
-function nameIn(exchange: Exchange, position: number, what: string, lengthMax: number): string {
-  const name = pathSegment(exchange, position);
+export function checkedPoolName(name: string): string {
+  return checkedLength(name, "a pool's name", POOL_LIMITS.nameLengthMax);
+}
+
+function checkedLength(name: string, what: string, lengthMax: number): string {
   if (name.length <= lengthMax) return name;
   throw new BrokerError('name_too_long', `${what} may have at most ${lengthMax} characters`);
 }
@@ -79,7 +86,7 @@ export async function showPool(edge: Edge, exchange: Exchange): Promise<Response
 
 function pageOf(exchange: Exchange): { after: string | undefined; limit: number } {
   const query = queryOf(exchange);
-  return { after: query.text('after') || undefined, limit: queryLimit(query, POOL_PAGE) };
+  return { after: query.text('after'), limit: queryLimit(query, POOL_PAGE) };
 }
 
 export async function listPools(edge: Edge, exchange: Exchange): Promise<Response> {

@@ -65,6 +65,10 @@ const LIMIT = {
 } as const;
 const PAGE = [textFilter('after', 'The `next` of the previous page.'), LIMIT];
 
+const KEY_QUERY = [
+  textFilter('key', 'The key, if no path can hold it: empty, `.` or `..`. The path then has `-`.'),
+];
+
 const RATE = { count: 10, perMs: 1000, burst: 10 };
 const EXAMPLE = {
   name: 'llm',
@@ -212,6 +216,7 @@ const ROUTES: readonly RouteRecord[] = [
     ...READ_ON_LEADER,
     path: KEY,
     id: 'getPoolKey',
+    query: KEY_QUERY,
     summary: 'Shows what a key uses, what holds it back, and who holds its slots.',
     responses: {
       200: {
@@ -222,6 +227,7 @@ const ROUTES: readonly RouteRecord[] = [
           holders: [{ queue: 'pages', group: 'workers', partition: 'acme/doc-17', slots: 3 }],
         },
       },
+      400: BAD_QUERY,
     },
     handler: (edge) => (exchange) => showKey(edge, exchange),
   },
@@ -230,6 +236,7 @@ const ROUTES: readonly RouteRecord[] = [
     method: 'PUT',
     path: KEY,
     id: 'setPoolKey',
+    query: KEY_QUERY,
     summary: 'Gives one key its own limits or weight.',
     input: { isDestructive: true },
     body: {
@@ -245,6 +252,7 @@ const ROUTES: readonly RouteRecord[] = [
     method: 'DELETE',
     path: KEY,
     id: 'deletePoolKey',
+    query: KEY_QUERY,
     summary: "Gives a key the pool's limits again. Its pause stays.",
     responses: CHANGED,
     handler: (edge) => (exchange) => setKey(edge, { exchange }),
@@ -253,6 +261,7 @@ const ROUTES: readonly RouteRecord[] = [
     ...PAUSE,
     path: `${KEY}/pause`,
     id: 'pausePoolKey',
+    query: KEY_QUERY,
     summary: 'Stops delivery for one key in all groups of its pool.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => pauseKey(edge, exchange, body, true)),
   },
@@ -261,6 +270,7 @@ const ROUTES: readonly RouteRecord[] = [
     method: 'POST',
     path: `${KEY}/resume`,
     id: 'resumePoolKey',
+    query: KEY_QUERY,
     summary: 'Ends the pause of a key, and wakes waiting pops.',
     responses: pauseResponses(null),
     handler: (edge) => bodyHandler(edge, (exchange, body) => pauseKey(edge, exchange, body, false)),

@@ -242,6 +242,7 @@ function showGroupMode(
     inFlight: showCounts(inFlight, calendar),
     options,
     ownOptions: consumption.options,
+    unsettledLimit: consumption.options.maxUnsettled ?? null,
   };
 }
 

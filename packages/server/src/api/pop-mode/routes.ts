@@ -39,6 +39,7 @@ const MODE = {
   version: 1,
   inFlight: NOTHING,
   options: resolvePopOptions({}, CONFIGURED_QUEUE_DEFAULTS),
+  unsettledLimit: null,
 };
 
 const NO_QUEUE: ResponseShape = {

@@ -115,6 +115,11 @@ export const ModeAnswer = z
     ownOptions: ResolvedOptions.partial()
       .optional()
       .describe('The options that were set for this group. The others follow defaults.'),
+    unsettledLimit: within(RULES.maxUnsettled)
+      .nullish()
+      .describe(
+        'The `maxUnsettled` that is in force, or null. `options` has a number even if none was set.',
+      ),
   })
   .describe('The mode of a group.');
 
