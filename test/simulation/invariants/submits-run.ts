@@ -41,7 +41,8 @@ export class SubmitsRun implements Invariant {
   readonly #jobs = new Map<string, Tracked>();
   /** The acknowledged jobs whose end has not been seen. */
   readonly #open = new Set<string>();
-  readonly #completed = new Set<string>();
+  /** When each job was first seen to complete. */
+  readonly #completedUs = new Map<string, number>();
   readonly #removals: Removal[] = [];
   #reviewedUs = 0;
   #problem: string | undefined;
@@ -94,28 +95,32 @@ export class SubmitsRun implements Invariant {
     if (engine.clusterVersion < SINCE_VERSION.jobs) return;
     this.#reviewedUs = nowUs;
     const ended = new Map<string, JobState | 'missing'>();
+    const failedUs = new Map<string, number>();
     for (const [tenant, ids] of Map.groupBy(this.#open, (id) => this.#jobs.get(id)!.tenant)) {
       const view = engine.view(engine.nowUs).as({ tenant });
       const { jobs, missing } = completed(readJobsById(view, ids, false));
       for (const id of missing) ended.set(id, 'missing');
       for (const { job } of jobs) {
         this.#jobs.get(job.id)!.hasRun ||= job.attempts > 0;
-        if (job.state === 'completed') this.#completed.add(job.id);
+        if (job.state === 'completed') this.#completedUs.set(job.id, job.finishedUs);
+        if (job.state === 'failed') failedUs.set(job.id, job.finishedUs);
         if (!isOpenState(job.state)) ended.set(job.id, job.state);
       }
     }
     for (const [id, state] of ended) {
       this.#open.delete(id);
-      if (this.#mayEnd(id, state)) continue;
+      if (this.#mayEnd(id, state, failedUs.get(id))) continue;
       const how = this.#jobs.get(id)!.isFound ? 'was found by its key' : 'was created';
       this.#problem ??= `job ${id} ${how}, and is ${state} without a run or a later command that removed it`;
     }
   }
 
-  #mayEnd(id: string, state: JobState | 'missing'): boolean {
+  #mayEnd(id: string, state: JobState | 'missing', failedUs = 0): boolean {
     const { hasRun, queue, dependsOn, sentUs } = this.#jobs.get(id)!;
     if (hasRun) return true;
-    if (state === 'failed' && dependsOn.some((it) => !this.#completed.has(it))) return true;
+    // A dependency that was removed may be delivered again, and complete after its dependent has failed.
+    const isLate = (it: string): boolean => (this.#completedUs.get(it) ?? Infinity) > failedUs;
+    if (state === 'failed' && dependsOn.some(isLate)) return true;
     return this.#removals.some(
       (it) => (it.queue === queue || it.id === id) && it.state === state && it.answeredUs >= sentUs,
     );
