@@ -45,7 +45,7 @@ export class NeighbourClients {
     observer.suite.add(background);
     const results = new ResultsKept(observer);
     observer.suite.add(results);
-    this.#noisy = new NoisyUser(scene, submits, results, profile.noisyTenant);
+    this.#noisy = new NoisyUser(scene, submits, results, profile);
     const checks = { facts: observer, submits, background };
     this.#quiet = new QuietUser(scene, profile.quietTenant, checks);
   }

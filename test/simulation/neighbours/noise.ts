@@ -12,6 +12,7 @@ import type { SubmitsRun } from '../invariants/submits-run.ts';
 import { configureCommand } from '../mixed/operators.ts';
 import { GROUP, read } from '../mixed/scene.ts';
 import type { Scene, Script } from '../mixed/scene.ts';
+import type { NeighboursProfile } from '../world/profile.ts';
 import { REQUEST_MAX } from './scale.ts';
 import { User } from './user.ts';
 import type { Item } from './user.ts';
@@ -64,7 +65,8 @@ export class NoisyUser extends User {
   #nameCount = 0;
   readonly #results: ResultsKept;
 
-  constructor(scene: Scene, submits: SubmitsRun, results: ResultsKept, tenant: string) {
+  constructor(scene: Scene, submits: SubmitsRun, results: ResultsKept, profile: NeighboursProfile) {
+    const { noisyTenant: tenant, hasPools } = profile;
     const { dice } = scene;
     super(scene, submits, tenant, dice.pick([2, 600]));
     this.#results = results;
@@ -95,7 +97,6 @@ export class NoisyUser extends User {
       [(queue) => this.#replay(queue), 1],
       [() => this.#cancel(), 1],
       [() => this.#addPartitions(), 1],
-      [(queue) => this.#usePools(queue), 1],
     ];
     this.#favourite = dice.weighted(producers);
     this.#acts = [
@@ -104,6 +105,7 @@ export class NoisyUser extends User {
       ...producers.filter(() => dice.chance(0.4)),
       ...others.filter(() => dice.chance(0.6)),
     ];
+    if (hasPools) this.#acts.push([(queue) => this.#usePools(queue), 12]);
   }
 
   override *send(command: Command, access?: Access): Script<Outcome | undefined> {

@@ -112,6 +112,8 @@ export interface NeighboursProfile {
   readonly quietTenant: string;
   /** The requests that the noisy user has open at once. */
   readonly noisyClients: number;
+  /** Whether the noisy user has pools and priorities. */
+  readonly hasPools: boolean;
 }
 
 /** Everything that a run depends on besides its luck. */

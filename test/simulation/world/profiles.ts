@@ -123,6 +123,8 @@ function neighbours(seed: number): Profile {
       noisyTenant,
       quietTenant: dice.pick(['quiet', noisyTenant]),
       noisyClients: dice.pick([2, 4, 4, 64]),
+      // None of `NEIGHBOUR_SEEDS` has them, so those runs stay as they were.
+      hasPools: seed % 6 === 2,
     },
     nodes: 3,
     spares: 0,
