@@ -72,7 +72,7 @@ export { findByTimestamp, findHighestTimestamp } from './messaging/lanes/timesta
 export { liveHeadInSteps, liveRangesInSteps } from './legacy/archive/index.ts';
 export { describeWork, Quarantine } from './state/quarantine.ts';
 export type { SetAside, WorkPath } from './state/quarantine.ts';
-export { readOptionConflict } from './inspect/option-conflicts.ts';
+export { readMissingNamespace, readOptionConflict } from './inspect/option-conflicts.ts';
 export { findEntity } from './features/erasure/search.ts';
 export type { EntityPart } from './features/erasure/search.ts';
 export { popOptionsProblem } from './messaging/pop-mode/set-mode.ts';
@@ -106,6 +106,7 @@ export {
   readJobTotals,
 } from './features/jobs/queries/read.ts';
 export { readMissedTime } from './legacy/job-kv-view/index.ts';
+export { waitsOnlyForChildren } from './features/jobs/queries/backlog.ts';
 export { readWatchedJob } from './features/jobs/queries/watched.ts';
 export type { WatchedJob } from './features/jobs/queries/watched.ts';
 export { readDependencies } from './features/jobs/queries/results.ts';

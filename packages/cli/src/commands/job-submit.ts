@@ -14,7 +14,7 @@ interface Options
   extends
     ConnectionOptions,
     JsonArgumentOptions,
-    Pick<SubmitOptions, 'partition' | 'key' | 'delay' | 'priority' | 'dependsOn'> {
+    Pick<SubmitOptions, 'partition' | 'key' | 'followUp' | 'delay' | 'priority' | 'dependsOn'> {
   readonly header?: Record<string, string>;
 }
 
@@ -25,6 +25,7 @@ export function addSubmit(job: Command, context: CliContext): void {
     .option('-p, --partition <name>', 'the partition', parseName)
     .option('-H, --header <name=value>', 'a header; may be repeated', addPair)
     .option('--key <key>', 'print the open job with this key instead, if there is one', parseName)
+    .option('--follow-up', 'with --key: run once more after that job, with the newest payload')
     .option('--delay <duration>', 'keep it out of its partition this long', parseDuration)
     .option(
       '--priority <number>',
@@ -41,8 +42,8 @@ export function addSubmit(job: Command, context: CliContext): void {
   ]).action((queue: string, argument: string | undefined, options: Options) =>
     withBroker(context, options, async ({ queen, out }) => {
       const payload = await readJsonArgument(context, argument, options);
-      const { partition, header: headers, key, delay, priority, dependsOn } = options;
-      const how = { partition, headers, key, delay, priority, dependsOn };
+      const { partition, header: headers, key, followUp, delay, priority, dependsOn } = options;
+      const how = { partition, headers, key, followUp, delay, priority, dependsOn };
       const { id, created } = await queen.queue(queue).submit(payload, how);
       out.result({ id, created }, id);
     }),

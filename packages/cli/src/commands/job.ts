@@ -39,6 +39,7 @@ function addLists(job: Command, context: CliContext): void {
     .option('--queue <queue>', 'only in this queue', parseName)
     .addOption(new Option('--state <state>', 'only in this state').choices(JOB_STATES))
     .option('-p, --partition <name>', 'only in this partition', parseName)
+    .option('--parent <id>', 'only the children of this job', parseName)
     .option('--fan-outs', 'list fan-outs instead')
     .option('-n, --limit <count>', 'most rows', parseCount, 100)
     .action((options: ConnectionOptions & JobListOptions & { limit: number }) =>
@@ -46,8 +47,8 @@ function addLists(job: Command, context: CliContext): void {
         printPages(context, out, {
           limit: options.limit,
           read: (limit, after) => {
-            const { queue, state, partition, fanOuts } = options;
-            return queen.listJobs({ queue, state, partition, fanOuts, limit, after });
+            const { queue, state, partition, parent, fanOuts } = options;
+            return queen.listJobs({ queue, state, partition, parent, fanOuts, limit, after });
           },
           none: options.fanOuts ? 'No fan-outs.' : 'No jobs.',
           columns: [
@@ -80,6 +81,7 @@ function addLists(job: Command, context: CliContext): void {
 
 function addGet(job: Command, context: CliContext): void {
   withExamples(brokerCommand(job, 'get', 'show a job with its result'), [`queen-ts job get ${ID}`])
+    .alias('show')
     .argument('<id>', 'the id of the job', parseName)
     .option('--payload', 'also show its payload')
     .action((id: string, options: ConnectionOptions & { payload?: boolean }) =>
@@ -94,6 +96,9 @@ function addGet(job: Command, context: CliContext): void {
           ['Key', status.key],
           ['Waiting for', status.waitingFor],
           ['Depends on', status.dependsOn?.join(', ')],
+          ['Parent', status.parent && `${status.parent} (step ${status.parentStep})`],
+          ['Step', status.step],
+          ['Children', status.children && childrenText(status.children)],
           ['Attempts', status.attempts],
           ['Submitted', status.submittedAt],
           ['Due', status.dueAt],
@@ -104,6 +109,7 @@ function addGet(job: Command, context: CliContext): void {
           ['Progress', jsonOf(status.progress)],
           ['Result', jsonOf(status.result)],
           ['Error', status.error],
+          ['Repair', repairOf(status)],
         ]);
         out.section(status.errorStack?.split('\n') ?? [], [
           { header: 'STACK', value: (line) => line },
@@ -113,14 +119,30 @@ function addGet(job: Command, context: CliContext): void {
 }
 
 function addChanges(job: Command, context: CliContext): void {
-  withExamples(brokerCommand(job, 'retry', 'run a failed job again'), [`queen-ts job retry ${ID}`])
+  withExamples(brokerCommand(job, 'retry', 'run a failed job again'), [
+    `queen-ts job retry ${ID} --dependents`,
+    `queen-ts job retry ${ID}`,
+  ])
     .argument('<id>', 'the id of the job', parseName)
-    .action((id: string, options: ConnectionOptions) =>
+    .option('--dependents', 'also open the parents and dependent jobs that failed with it')
+    .action((id: string, options: ConnectionOptions & { dependents?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
-        const handle = queen.job(id);
-        if (await handle.retry())
-          return out.result({ id, retried: true }, `Retried the job ${id}.`);
-        throw new CliError(whyNoRetry(await handle.status()), EXIT.NOTHING);
+        const [handle, { dependents }] = [queen.job(id), options];
+        const { hasDependents } = await handle.status();
+        const retried = await handle.retry({ dependents });
+        if (retried) {
+          const rest = dependents
+            ? ', and the jobs that failed with it'
+            : hasDependents
+              ? `. For the jobs that failed with it, run \`queen-ts job retry ${id} --dependents\``
+              : '';
+          return out.result({ id, retried }, `Retried the job ${id}${rest}.`);
+        }
+        const status = await handle.status();
+        if (!dependents || !(isJobOpen(status.state) || status.state === 'completed'))
+          throw new CliError(whyNoRetry(status), EXIT.NOTHING);
+        const text = `The job ${id} is ${status.state}. Retried any job that had failed with it.`;
+        out.result({ id, retried }, text);
       }),
     );
 
@@ -172,7 +194,19 @@ function addRemove(job: Command, context: CliContext): void {
     );
 }
 
-function whyNoRetry({ state, key }: JobStatus): string {
+function childrenText({ total, ...counts }: NonNullable<JobStatus['children']>): string {
+  const some = Object.entries(counts).filter(([, count]) => count > 0);
+  return [`${total} in all`, ...some.map(([state, count]) => `${count} ${state}`)].join(', ');
+}
+
+function repairOf({ id, state, failedWith, hasDependents }: JobStatus): string | undefined {
+  if (state !== 'failed' || failedWith === 'dependency') return undefined;
+  return `queen-ts job retry ${id}${hasDependents ? ' --dependents' : ''}`;
+}
+
+function whyNoRetry({ state, key, failedWith }: JobStatus): string {
+  if (failedWith === 'dependency')
+    return 'the job has failed with a dependency, which has not run again or is gone: retry that one with --dependents';
   if (state === 'failed' && key !== undefined)
     return 'the job was not retried: an open job has its key, or it has no dead letter to replay';
   return state === 'failed'

@@ -12,6 +12,7 @@ import { checkStateBudget } from './budget-check.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkIds } from './id-check.ts';
+import { checkPipelines } from './pipeline-check.ts';
 import { checkPools } from './pool-check.ts';
 
 const PAGE_SIZE = 1000;
@@ -40,7 +41,23 @@ export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Fin
   routes: checkRoutes,
   schedules: checkSchedules,
   pools: checkPools,
+  pipelines: checkPipelines,
+  labels: checkLabels,
 };
+
+async function checkLabels(queen: Queen): Promise<Finding> {
+  const queues = await listQueues(queen);
+  const namespaces = new Set(queues.map(({ namespace }) => namespace));
+  const missed = queues.flatMap(({ name, namespace }) => {
+    const meant = /^([^.]+)\./.exec(name)?.[1];
+    return !namespace && meant !== undefined && namespaces.has(meant) ? { name, meant } : [];
+  });
+  return warnOf(
+    missed.map(({ name, meant }) => `pops of the namespace ${meant} leave out ${name}`),
+    'no queue lacks the namespace that its name shares with others',
+    `A configured queue takes no labels from its name. Set them, as in \`queen-ts queue configure ${missed[0]?.name} --namespace ${missed[0]?.meant}\`.`,
+  );
+}
 
 async function checkRoutes(queen: Queen): Promise<Finding> {
   const problems = new Set<string>();

@@ -402,7 +402,10 @@ export type GroupConsumers = {
   lagSeconds: number;
   waitingConsumers: number | null;
   lastPopAt: string | null;
-  /** A backlog, nothing in flight, no waiting consumer, and no pop for 60 seconds. */
+  /**
+   * A backlog, nothing in flight, no waiting consumer, and no pop for 60 seconds. A backlog that waits
+   * for the children of jobs does not count.
+   */
   noConsumer: boolean;
 };
 

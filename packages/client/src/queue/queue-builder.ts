@@ -311,6 +311,11 @@ export class QueueBuilder<
     handler: Handler<ConsumedMessage<Output>>,
     options: ConsumeOptions = {},
   ): Consumer<Output, ConsumedMessage<Output>> {
+    const { queue, namespace, task } = this.settings;
+    if (queue === undefined && (namespace ?? task) !== undefined)
+      throw invalidArgument(
+        'consumeChildren() cannot select queues by namespace or task: call it for each queue by name',
+      );
     const consumer = consumeChildren(
       this.#parts,
       { ...this.settings, queue: this.#queue },

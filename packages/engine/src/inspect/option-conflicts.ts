@@ -1,10 +1,12 @@
-// Finds retry options that are valid, but that another option or a group's mode keeps from working.
+// Finds options that are valid, but that another option, a group's mode or another queue keeps from working as meant.
 
-import { quoted } from '@queen-ts/protocol';
+import { implicitQueueOptions, isGranted, quoted } from '@queen-ts/protocol';
 import { defaultsOf } from '@queen-ts/protocol/internal';
 import type { PresetName } from '@queen-ts/protocol/internal';
 import type { GroupState } from '../state/queue-state.ts';
 import type { EngineView, Read } from '../state/view.ts';
+
+const LISTINGS_MAX = 100;
 
 /** A warning about a queue and its groups, or about one group. Undefined if there is no conflict. */
 export function* readOptionConflict(
@@ -20,6 +22,19 @@ export function* readOptionConflict(
     if (view.spend(1)) yield;
   }
   return conflict;
+}
+
+/** A warning about a queue without a namespace, if its name begins with the namespace of another. */
+export function* readMissingNamespace(view: EngineView, name: string): Read<string | undefined> {
+  if (view.spend(LISTINGS_MAX)) yield;
+  const { tenant, grants } = view.scope;
+  const { namespace } = implicitQueueOptions(name);
+  const isUsed = view.state.labels
+    .after({ tenant, namespace, task: '' }, 0, LISTINGS_MAX)
+    .some(({ queue }) => queue !== undefined && isGranted(grants, queue.name));
+  return isUsed
+    ? `pops of the namespace ${quoted(namespace)} leave out the queue ${quoted(name)}, because a configured queue takes no labels from its name: set its namespace`
+    : undefined;
 }
 
 function limitConflict(

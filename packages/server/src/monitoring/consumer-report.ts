@@ -3,6 +3,7 @@
 import type { Consumers } from '@queen-ts/cluster';
 import { readTotals, TopList } from '@queen-ts/engine';
 import type { EngineView, GroupTotals, QueueTotals, Read } from '@queen-ts/engine';
+import { waitsOnlyForChildren } from '@queen-ts/engine/internal';
 import type { Access } from '@queen-ts/protocol';
 
 /** Which groups are wanted. Plain values: it travels to the leader. */
@@ -28,6 +29,8 @@ export interface ConsumerRow {
   readonly waiting: number;
   /** Null if no pop is remembered. */
   readonly lastPopAgeMs: number | null;
+  /** Nobody pops, and a pop would get nothing, because jobs wait for their children. */
+  readonly waitsForChildren?: boolean;
 }
 
 /** A page of groups. */
@@ -65,10 +68,12 @@ export function* readConsumers(
     if (view.spend(4 + groups.length * 8)) yield;
   }
   const page = (yield* top.drain(view)).slice(query.offset);
-  const rows = page.map(({ queue, group, totals }) => {
+  const rows: ConsumerRow[] = [];
+  for (const { queue, group, totals } of page) {
     const presence = group && consumers.presence(queue, group.group);
     const lastPopUs = presence?.lastPopUs;
-    return {
+    const isIdle = totals.pending > 0 && totals.inFlight === 0 && !presence?.waiting;
+    rows.push({
       queue: queue.queue,
       group: group?.group ?? null,
       pending: totals.pending,
@@ -76,8 +81,10 @@ export function* readConsumers(
       lagSeconds: totals.lagSeconds,
       waiting: presence?.waiting ?? 0,
       lastPopAgeMs: lastPopUs === undefined ? null : Math.max(0, nowUs - lastPopUs) / 1000,
-    };
-  });
+      waitsForChildren:
+        isIdle && group !== undefined && (yield* waitsOnlyForChildren(view, queue.queue, group)),
+    });
+  }
   return { total, rows };
 }
 

@@ -73,13 +73,9 @@ export function jobCases(scene: () => Scene): void {
     ).toBe(0);
 
     await page.getByLabel('Select this page').click();
-    await confirm(
-      await openDialog(page, 'Retry 3 jobs'),
-      'Retry 3 jobs',
-      'Retried 2 jobs. 1 job had no dead letter',
-    );
-    await link(states, 'waiting 2').click();
-    await expect.poll(() => rowsOf(page, 'Jobs').count(), POLL).toBe(2);
+    await confirm(await openDialog(page, 'Retry 3 jobs'), 'Retry 3 jobs', 'Retried 3 jobs.');
+    await link(states, 'waiting 3').click();
+    await expect.poll(() => rowsOf(page, 'Jobs').count(), POLL).toBe(3);
     await page.getByLabel('Queue', { exact: true }).fill('reports');
     await expectText(states, 'All 2 Waiting 2');
     await page.getByLabel('Partition').fill('a');
@@ -87,6 +83,48 @@ export function jobCases(scene: () => Scene): void {
     await page.getByLabel(`Select ${first.id}`).click();
     await confirm(await openDialog(page, 'Cancel 1 job'), 'Cancel 1 job', first.id);
     expect(await queen.countJobs()).toMatchObject({ waiting: 1, cancelled: 1, failed: 1 });
+  });
+
+  test('draws a pipeline on a phone with its failure first, and repairs it from there', async () => {
+    const claims = { role: 'admin', tenant: 'pipelines' };
+    const queen = scene().connect(claims);
+    const work = (queue: string, count: number, handler) =>
+      queen.queue(queue).limit(count).each().consume(handler);
+    await queen.queue('lines').config({ retryLimit: 0 }).create();
+    const job = await queen.queue('documents').submit(1, { partition: 'doc-7' });
+    const children = (queue: string, length: number) =>
+      Array.from({ length }, (_, n) => ({ queue, partition: `${queue}-${n}`, payload: n }));
+    await work('documents', 1, (_, { waitFor }) => waitFor(children('covers', 1)));
+    await work('covers', 1, () => 'cover.png');
+    await work('documents', 1, (_, { waitFor }) => waitFor(children('pages', 14)));
+    await work('pages', 14, ({ data }, { waitFor }) =>
+      data === 1 ? waitFor(children('lines', 2)) : { words: 300 },
+    );
+    await work('lines', 2, ({ data }) => {
+      if (data === 0) throw new Error(hostile('unreadable'));
+    });
+    await expect(job.result()).rejects.toThrow('its child');
+
+    const viewport = { width: 390, height: 800 };
+    const address = `${at('jobs')}?job=${job.id}`;
+    const page = await scene().open(address, { token: tokenOf(claims), viewport });
+    const tree = page.getByLabel('Pipeline');
+    await expectText(
+      tree,
+      /^failed .* Step 1 13 completed, 1 failed failed .*pages-1 .* Step 0 .* failed .*lines-0 unreadable<script>.*lines-1 .*pages-13/,
+    );
+    await button(tree, 'Show more children').click();
+    await expectText(tree, /pages-13 .* Step 0 completed .*"cover.png"$/);
+    expect(await tree.evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
+
+    const [line] = (await queen.listJobs({ queue: 'lines', state: 'failed' })).rows;
+    await link(tree, line!.id).click();
+    await expectText(tree.locator('[aria-current]'), 'lines-0');
+    await button(page.locator('dialog.drawer'), 'Retry job').click();
+    const dialog = page.getByRole('dialog', { name: 'Retry job' });
+    expect(await dialog.getByRole('radio', { name: 'With dependents' }).isChecked()).toBe(true);
+    await button(dialog, 'Retry job').click();
+    await expectText(tree, /^waiting .* 13 of 14 children completed/);
   });
 
   test('removes the records of finished jobs after a confirmation', async () => {

@@ -37,6 +37,11 @@ export class QueuesBuilder<T = unknown, IsEach extends boolean = false> extends 
     super(settings);
     this.#consumers = consumers;
     this.#priorities = readPriorities(queues);
+    for (const { queue } of this.#priorities) {
+      if (!queue.includes('*')) continue;
+      const text = `queues() takes names, not patterns, so it uses a queue named "${queue}": for a family of queues, use queue().namespace(name)`;
+      consumers.connection.log('error', text, { queue });
+    }
   }
 
   /** Makes `consume()` call its handler with one message at a time instead of a list. */

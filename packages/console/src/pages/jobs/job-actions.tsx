@@ -2,10 +2,12 @@
 
 import type { JobState, JobStatus } from '@queen-ts/client';
 import { isJobOpen } from '@queen-ts/client/internal';
+import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { bulkQueen, orMissing } from '../../broker/client.ts';
 import { plural } from '../../text/format.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
+import { Choices } from '../../ui/fields.tsx';
 
 const KINDS = [
   {
@@ -13,8 +15,9 @@ const KINDS = [
     verb: 'Retry',
     done: 'Retried',
     appliesTo: (state: JobState) => state === 'failed',
-    effect: 'A retried job goes to the end of its partition, and runs again.',
-    obstacle: 'had no dead letter to replay, or had the key of an open job',
+    effect:
+      'A retried job goes to the end of its partition, and runs again. Of a pipeline, only the failed children do.',
+    obstacle: 'had no dead letter to replay, a failed dependency, or the key of an open job',
   },
   {
     method: 'cancel',
@@ -22,10 +25,17 @@ const KINDS = [
     done: 'Cancelled',
     appliesTo: isJobOpen,
     effect:
-      'A cancelled job does not start, and a running handler is asked to stop. Jobs that depend on it fail.',
+      'A cancelled job does not start, and a running handler is asked to stop. Its children are cancelled, and jobs that depend on it fail.',
     obstacle: 'had already ended',
   },
 ] as const;
+
+type Kind = (typeof KINDS)[number];
+
+const REACHES = {
+  dependents: ['With dependents', 'Parents and dependent jobs that failed with it run again too.'],
+  alone: ['Alone', 'The jobs that failed with it stay failed.'],
+} as const;
 
 interface Props {
   readonly jobs: readonly JobStatus[];
@@ -41,32 +51,51 @@ export function JobActions({ jobs, onDone }: Props): ReactNode {
     return (
       own.length > 0 && (
         <Action key={kind.method} label={label} needs="write" look="small">
-          <Confirm
-            title={label}
-            verb={label}
-            isDestructive={kind.method === 'cancel'}
-            run={() => run(kind, { jobs: own, onDone })}
-          >
-            <p>
-              {kind.verb} <Subject>{nameOf(own)}</Subject> in{' '}
-              <Subject>{[...new Set(own.map(({ queue }) => queue))].join(', ')}</Subject>?
-            </p>
-            <p>{kind.effect}</p>
-          </Confirm>
+          <Question kind={kind} label={label} jobs={own} onDone={onDone} />
         </Action>
       )
     );
   });
 }
 
+function Question(props: Props & { readonly kind: Kind; readonly label: string }): ReactNode {
+  const { kind, label, jobs } = props;
+  const [reach, setReach] = useState<keyof typeof REACHES>('dependents');
+  const hasChoice = kind.method === 'retry' && jobs.some(({ hasDependents }) => hasDependents);
+  return (
+    <Confirm
+      title={label}
+      verb={label}
+      isDestructive={kind.method === 'cancel'}
+      run={() => run(kind, props, hasChoice && reach === 'dependents')}
+    >
+      <p>
+        {kind.verb} <Subject>{nameOf(jobs)}</Subject> in{' '}
+        <Subject>{[...new Set(jobs.map(({ queue }) => queue))].join(', ')}</Subject>?
+      </p>
+      <p>{kind.effect}</p>
+      {hasChoice && <Choices label="Retry" value={reach} onChange={setReach} options={REACHES} />}
+    </Confirm>
+  );
+}
+
+/** A job that has failed with others may have been opened by the retry of an earlier one. */
+async function retry(job: JobStatus, dependents: boolean): Promise<boolean> {
+  const handle = bulkQueen.job(job.id);
+  if (await handle.retry({ dependents })) return true;
+  return (job.failedWith ?? job.parent) !== undefined && (await handle.status()).state !== 'failed';
+}
+
 /** Retries go oldest first, which keeps their order. Cancels go newest first, so that no chosen job fails with its dependency. */
 async function run(
-  { method, done, obstacle }: (typeof KINDS)[number],
+  { method, done, obstacle }: Kind,
   { jobs, onDone }: Props,
+  dependents: boolean,
 ): Promise<string> {
   const changed: JobStatus[] = [];
   for (const job of method === 'retry' ? jobs.toReversed() : jobs) {
-    if (await orMissing(bulkQueen.job(job.id)[method]())) changed.push(job);
+    const change = method === 'retry' ? retry(job, dependents) : bulkQueen.job(job.id).cancel();
+    if (await orMissing(change)) changed.push(job);
     onDone?.(job.id);
   }
   const rest = `${plural(jobs.length - changed.length, 'job')} ${obstacle}.`;

@@ -1,13 +1,11 @@
-// Everything about one job, with the jobs that it depends on.
+// Everything about one job, with its pipeline and the jobs that it depends on.
 
-import { QueenError } from '@queen-ts/client';
 import type { JobStatus } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
 import { replaceParams } from '../../app/location.ts';
-import { queen } from '../../broker/client.ts';
 import { formatCount, withVisibleControls } from '../../text/format.ts';
 import { Code, Json } from '../../ui/code.tsx';
 import { Dialog } from '../../ui/dialog.tsx';
@@ -17,8 +15,10 @@ import { PAGE_SIZE, Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Id, NameLink, Text, Time } from '../../ui/values.tsx';
 import { Headers } from '../headers.tsx';
+import { findJob } from './find-job.ts';
 import { JobActions } from './job-actions.tsx';
 import { durationOf, JobLink, Progress, State, Summary } from './job-values.tsx';
+import { PipelineTree } from './pipeline-tree.tsx';
 
 const DEPENDENCY_COLUMNS: readonly Column<{ id: string; job: JobStatus | null }>[] = [
   { header: 'Job', kind: 'name', cell: ({ id }) => <JobLink id={id} /> },
@@ -30,17 +30,6 @@ const DEPENDENCY_COLUMNS: readonly Column<{ id: string; job: JobStatus | null }>
     cell: ({ job }) => job && <Summary job={job} />,
   },
 ];
-
-/** Resolves with null if there is no such job. */
-export async function findJob(id: string, payload = false): Promise<JobStatus | null> {
-  try {
-    return await queen.job(id).status({ payload });
-  } catch (error) {
-    if (error instanceof QueenError && ['job_not_found', 'invalid_argument'].includes(error.code))
-      return null;
-    throw error;
-  }
-}
 
 /** The drawer. */
 export function JobDrawer({ id }: { readonly id: string }): ReactNode {
@@ -75,6 +64,7 @@ function Details({ job, nowMs }: { readonly job: JobStatus; readonly nowMs: numb
           <Text>{error}</Text>
         </Notice>
       )}
+      {(job.step ?? job.parent) !== undefined && <PipelineTree job={job} />}
       <Facts
         of={{
           Id: <Id>{job.id}</Id>,

@@ -10,8 +10,8 @@ import { withVisibleControls } from '../../text/format.ts';
 import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Count, NameLink, None, RelativeTime } from '../../ui/values.tsx';
+import { findJob } from './find-job.ts';
 import { JobActions } from './job-actions.tsx';
-import { findJob } from './job-drawer.tsx';
 import { durationOf, JobLink, State, Summary } from './job-values.tsx';
 
 /** While jobs are selected, no row comes or goes: new jobs would push the selected ones off the page. */

@@ -68,6 +68,12 @@ export function Summary({ job }: Props): ReactNode {
     );
   if (waitingFor === 'dependencies')
     return <span className="muted">Depends on {plural(job.dependsOn?.length ?? 0, 'job')}</span>;
+  if (waitingFor === 'children')
+    return (
+      <span className="muted">
+        {job.children?.completed} of {job.children?.total} children completed
+      </span>
+    );
   if (error !== undefined && state !== 'running')
     return (
       <span className={`toned ${state === 'failed' ? 'bad' : 'warning'}`}>

@@ -13,6 +13,7 @@ const REASONS: Readonly<Record<WaitReason, Description>> = {
   mode_change: ['Changing mode', 'info'],
   leased: ['Leased to a worker', 'info'],
   backoff: ['Waiting to retry', 'warning'],
+  children: ['Waiting for children', 'info'],
   window: ['Buffering', 'info'],
   delayed: ['Delayed', 'info'],
   receipts: ['Awaiting acks', 'info'],

@@ -2,6 +2,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/protocol';
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import type { ScopedPause } from '@queen-ts/protocol/internal';
 import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
@@ -260,6 +261,7 @@ function sharedFailures({ state: { handouts }, nowUs }: EngineView, cursorRow: n
   const first = handouts.first(cursorRow);
   if (first === 0) return NO_FAILURES;
   const { attempt, failures, visibleUs, error } = handouts.fields(first);
+  if (visibleUs === SUSPENDED_US) return NO_FAILURES;
   const live = Number(handouts.isClaimed(first) && visibleUs > nowUs);
   return {
     deliveries: attempt,

@@ -164,6 +164,31 @@ test('a group without a consumer differs from one that waits, also by a discover
   expect(await leader.scrape()).toContain('waiting_consumers{queue="idle",group="here"} 2');
 });
 
+test('a backlog that waits for the children of jobs lacks no consumer', async () => {
+  const { leader, pass } = await start();
+  const post = (path: string, body: object) => leader.call('POST', path, body);
+  const submit = (queue: string, partition: string) =>
+    post('/jobs', { jobs: [{ queue, partition, payload: 1 }] });
+  for (const queue of ['ordered', 'shared']) {
+    for (const partition of ['a', 'b']) await submit(queue, partition);
+    if (queue === 'shared')
+      await leader.call('PUT', '/consumer-groups/g/queues/shared/mode', { mode: 'pop' });
+    for (let i = 0; i < 2; i += 1) {
+      const path = `/pop/queue/${queue}?consumerGroup=g&batch=1&wait=false`;
+      const [{ jobId, leaseId }] = (await leader.get(path)).messages;
+      await post(`/jobs/${jobId}/children`, { leaseId, children: [{ queue: 'c', payload: 1 }] });
+    }
+  }
+  await submit('ordered', 'a');
+  await pass(70);
+  const flags = async () =>
+    (await leader.get('/analytics/consumers?group=g')).groups.map((it) => it.noConsumer);
+  expect(await flags()).toEqual([false, false]);
+  await submit('ordered', 'c');
+  await submit('shared', 'a');
+  expect(await flags()).toEqual([true, true]);
+});
+
 test('a member whose disk was replaced is shown as refused @slow', async () => {
   const { cluster, leader, follower, pass } = await start();
   follower.recorder.stop();

@@ -122,7 +122,8 @@ async function askLeader(
 }
 
 function hasNoConsumer(row: ConsumerRow, observedMs: number): boolean {
-  if (row.pending === 0 || row.processing > 0 || row.waiting > 0) return false;
+  if (row.pending === 0 || row.processing > 0 || row.waiting > 0 || row.waitsForChildren)
+    return false;
   // Every pop of a queue creates a group, so a queue without groups was never popped.
   if (row.group === null) return row.lagSeconds * 1000 >= NO_CONSUMER_MS;
   return Math.min(observedMs, row.lastPopAgeMs ?? Infinity) >= NO_CONSUMER_MS;

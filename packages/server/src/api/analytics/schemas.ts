@@ -100,7 +100,7 @@ export const ConsumerList = z
           noConsumer: z
             .boolean()
             .describe(
-              'A backlog, nothing in flight, no waiting consumer, and no pop for 60 seconds.',
+              'A backlog, nothing in flight, no waiting consumer, and no pop for 60 seconds. A backlog that waits for the children of jobs does not count.',
             ),
         })
         .describe('One group on one queue.'),

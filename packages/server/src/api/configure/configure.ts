@@ -12,7 +12,7 @@ import { requestOptions } from '../request-options.ts';
 import { withBody } from '../../http/body/with-body.ts';
 import type { Handler } from '../route.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
-import { warnOfConflict } from './conflicts.ts';
+import { warnOfConflict, warnOfMissingNamespace } from './conflicts.ts';
 import { readRoute } from '@queen-ts/engine/internal';
 import { readState } from '../control.ts';
 
@@ -50,12 +50,17 @@ async function configure(
   const mayConflict = (options.maxDeliveries ?? options.backoffMs) !== undefined;
   const unencrypted = outcome.endsEncryption && warnOfEncryptionOff(edge, exchange, queue);
   const conflict = mayConflict ? await warnOfConflict(edge, exchange, { queue }) : undefined;
+  const mayLackLabel =
+    queue.includes('.') && options.namespace === '' && command.options.namespace === undefined;
+  const unlabelled = mayLackLabel ? await warnOfMissingNamespace(edge, exchange, queue) : undefined;
   const route = command.route && (await readState(edge, (view) => readRoute(view, queue)));
   const exposed =
     options.encryptionEnabled && command.route?.partitionBy?.startsWith('data')
       ? EXPOSED
       : undefined;
-  return jsonBytes(renderConfigure(outcome, unencrypted ?? conflict ?? exposed, route));
+  return jsonBytes(
+    renderConfigure(outcome, unencrypted ?? conflict ?? exposed ?? unlabelled, route),
+  );
 }
 
 /** Returns the warning for the body. It has a log line of its own, because those of warnings are rate-limited. */
