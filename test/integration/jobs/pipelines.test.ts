@@ -244,6 +244,29 @@ describe('a child that could never run', () => {
   });
 });
 
+it('fails a parent whose retry has put a grandchild behind it, and a second retry works', async () => {
+  const s = await scene('ordered');
+  await s.submit('p');
+  await s.step(await s.next(), [child('a'), child('b')]);
+  await s.finish({ b: 'dlq' });
+  await s.until('p', 'failed');
+  await s.step(await s.next('batch=1', 'c'), [child('late', { queue: 'q', partition: 'Default' })]);
+  await s.ack(await s.next(), { status: 'dlq' });
+  await s.until('a', 'failed');
+  await s.post('/jobs/p/retry');
+  await s.until('late', 'waiting');
+  expect(await s.pop()).toEqual([]);
+  await s.clock.advance(6000);
+  expect(await s.job('p')).toMatchObject({
+    state: 'failed',
+    error: expect.stringContaining('could never run'),
+  });
+  await s.post('/jobs/p/retry');
+  await s.ack(await s.next(), { result: 1 });
+  await s.finish({ a: 2, b: 3 });
+  expect(idsOf([await s.next()])).toBe('p1');
+});
+
 it('delivers the unsettled messages before a waiting parent again, and none behind it', async () => {
   const s = await scene('ordered');
   await s.submit('before', 'p', 'later');

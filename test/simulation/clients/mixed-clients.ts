@@ -31,6 +31,7 @@ export class MixedClients {
     this.#workload = new MixedWorkload(this.#runner, {
       administers: sites === undefined,
       hasPool: features.pool,
+      hasPipelines: features.pipelines,
     });
     cluster.observer.suite.add({
       name: 'the checks of the mixed workload',

@@ -66,6 +66,8 @@ export class GivingUp implements Invariant {
     const { ledger, handouts } = this.#facts;
     // An operator may file any message of this group.
     if (ledger.groupName(letter.group) === GROUP.ops) return undefined;
+    // A parent fails with its child, without a delivery.
+    if (errorOf(letter, entry).startsWith('its child ')) return undefined;
     if (ledger.optionsOf(letter.partition).pauseOnFailure && errorOf(letter, entry) !== REJECTED)
       return 'instead of pausing the partition';
     const leases = this.#deliveries.get(keyOf(letter, letter.offset)) ?? [];

@@ -38,6 +38,7 @@ export class QueueTiming implements Invariant {
   readonly #letters = new Map<number, DeadLetterPutEffect>();
   /** The end of the backoff that the options demand and the entry that began it, by partition and group. */
   readonly #backoffs = new Map<string, { readonly endUs: number; readonly index: number }>();
+  #appended: { readonly partition: number; readonly index: number } | undefined;
 
   constructor(facts: Facts) {
     this.#facts = facts;
@@ -52,8 +53,14 @@ export class QueueTiming implements Invariant {
     if (effect.kind === EFFECT.CURSOR_PUT) return this.#cursor(effect, at);
     if (effect.kind === EFFECT.LOG_START) return this.#retention(effect, at);
     if (effect.kind === EFFECT.DEAD_LETTER_PUT) this.#letters.set(effect.deadLetter, effect);
+    if (effect.kind === EFFECT.APPEND)
+      this.#appended = { partition: effect.partition, index: at.index };
     if (effect.kind !== EFFECT.DEAD_LETTER_DELETE) return undefined;
-    const { partition, failedUs } = this.#letters.get(effect.deadLetter)!;
+    const { partition, offset, failedUs } = this.#letters.get(effect.deadLetter)!;
+    // The retry of a parent or a dependency replays a job's dead letter without a request that names its queue.
+    const { transactionId = '' } = this.#facts.ledger.partition(partition)!.messages[offset] ?? {};
+    const isCopied = this.#appended?.partition === partition && this.#appended.index === at.index;
+    if (isCopied && /^(queen-job|dlq):/.test(transactionId)) return undefined;
     const { dlqRetentionSeconds = Infinity } = this.#facts.ledger.optionsOf(partition);
     const ageUs = at.nowUs - failedUs;
     return ageUs >= dlqRetentionSeconds * SECOND_US ||

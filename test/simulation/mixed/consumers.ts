@@ -105,7 +105,8 @@ function checkJobs(
   }
 }
 
-function* settle(
+/** Acks all that a pop has brought, with the results of its jobs. */
+export function* settle(
   { host }: Scene,
   { claims, leaseId: lease, group }: PopOutcome,
   status: NonNullable<AckItem['status']>,

@@ -6,6 +6,7 @@ import {
   decodeChange,
   isHeldJob,
   isOpenState,
+  isSuspended,
   jobsCommand,
   lastNumber,
   SIDE,
@@ -15,6 +16,7 @@ import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { jobIdIn, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { FOLLOWED_KEY, MixedPipelines, PIPELINES } from './pipelines.ts';
 import { GROUP, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 import { accessOf } from './subjects.ts';
@@ -29,6 +31,7 @@ interface Asked {
 
 /** The jobs of one run. */
 export class MixedJobs {
+  readonly pipelines: MixedPipelines;
   readonly #scene: Scene;
   /** By id, what was asked for. */
   readonly #sent = new Map<string, Asked>();
@@ -45,6 +48,12 @@ export class MixedJobs {
   constructor(scene: Scene) {
     this.#scene = scene;
     this.#places = scene.jobPlaces;
+    this.pipelines = new MixedPipelines(scene, {
+      records: this.#records,
+      completed: this.#completed,
+      note: (id, partition, dependsOn) =>
+        this.#sent.set(id, { partition, dependsOn, delayMs: 0, subject: undefined }),
+    });
   }
 
   /** A job that is still held, although none of its dependencies is open. */
@@ -52,7 +61,8 @@ export class MixedJobs {
     const open = [...this.#records.values()].filter((it) => isOpenState(it.state));
     return open.find(
       (job) =>
-        isHeldJob(job) && !open.some(({ id }) => this.#sent.get(job.id)!.dependsOn.includes(id)),
+        isHeldJob(job) &&
+        !open.some((it) => this.#sent.get(job.id)!.dependsOn.includes(it.id) || follows(job, it)),
     )?.id;
   }
 
@@ -208,6 +218,8 @@ export class MixedJobs {
     if (job === undefined) return void this.#records.delete(serial);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);
     if (problem !== undefined) this.#violate(job, problem);
+    const early = this.pipelines.problemOfChange(this.#records.get(serial), job);
+    if (early !== undefined) this.#scene.host.violate(PIPELINES, `job ${job.id} ${early}`);
     this.#records.set(serial, job);
     if (job.state === 'completed') this.#completed.add(job.id);
     if (job.state === 'cancelled') this.#cancelled.set(job.id, job.group);
@@ -245,6 +257,7 @@ export class MixedJobs {
     if (
       (old === undefined || (isOpenState(job.state) && !isOpenState(old.state))) &&
       job.key &&
+      !(job.key === FOLLOWED_KEY && isHeldJob(job)) &&
       [...this.#records.values()].some(hasKey)
     )
       return 'has the key of an open job';
@@ -279,7 +292,10 @@ export class MixedJobs {
     const { deliveredCopies } = this.#scene;
     const isLeased = (it: Job['places'][number]): boolean =>
       it.partition === partition && it.offset >= leaseFrom && it.offset < leaseToExclusive;
-    for (const { serial, state, group: wanted = name, places } of this.#records.values()) {
+    for (const job of this.#records.values()) {
+      const { serial, state, group: wanted = name, places } = job;
+      if (isSuspended(job) && wanted === name && places.some(isLeased))
+        this.#scene.host.violate(PIPELINES, `${name} gets the waiting job ${job.id}`);
       if (isOpenState(state) && wanted === name && places.slice(1).some(isLeased))
         deliveredCopies.set(serial, [...(deliveredCopies.get(serial) ?? []), partition]);
     }
@@ -328,6 +344,12 @@ export class MixedJobs {
   }
 }
 
-function hasOwnResult({ id, result }: Job): boolean {
-  return Buffer.from(result ?? []).toString() === resultOf(Number(id.slice(1)));
+function follows(job: Job, other: Job): boolean {
+  return job.key === FOLLOWED_KEY && other.key === FOLLOWED_KEY && other.serial < job.serial;
+}
+
+function hasOwnResult({ id, key, result }: Job): boolean {
+  return (
+    key === FOLLOWED_KEY || Buffer.from(result ?? []).toString() === resultOf(Number(id.slice(1)))
+  );
 }

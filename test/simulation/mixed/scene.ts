@@ -91,6 +91,8 @@ export const MIXED_EVENTS = [
   'jobsRemoved',
   'jobLongResultRead',
   'jobKeyShared',
+  'jobStepResumed',
+  'jobRetried',
   'poolKeyFilled',
 ] as const;
 export type MixedEvent = (typeof MIXED_EVENTS)[number];

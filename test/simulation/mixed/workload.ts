@@ -24,7 +24,7 @@ export class MixedWorkload {
   #hasBegun = false;
 
   /** @param administers allows the commands that concern the whole cluster, such as its fence. */
-  constructor(host: Host, { administers = true, hasPool = false }) {
+  constructor(host: Host, { administers = true, hasPool = false, hasPipelines = false }) {
     const { dice } = host;
     const scene = (this.#scene = new Scene(host));
     this.checks = new MixedChecks(scene);
@@ -59,12 +59,14 @@ export class MixedWorkload {
       ...optional.filter(() => dice.chance(0.6)),
     ];
     if (hasPool) this.#scripts.push([() => this.checks.pool.act(), 6], [work, 12]);
+    if (hasPipelines) this.#scripts.push([() => this.checks.jobs.pipelines.act(), 40]);
   }
 
   /** What keeps the run from ending, if anything does. */
   get unfinished(): string | undefined {
     const { routes, timers, jobs } = this.checks;
     if (jobs.stuck !== undefined) return `job ${jobs.stuck} is still held`;
+    if (jobs.pipelines.stuck) return `job ${jobs.pipelines.stuck} of a pipeline is still open`;
     if (routes.missing !== undefined) return `${routes.missing} is not copied`;
     if (timers.size > 0) return `timer ${JSON.stringify([...timers][0])} has not fired`;
     if (this.#watchers.some(({ isBehind }) => isBehind)) return 'a watcher is behind';

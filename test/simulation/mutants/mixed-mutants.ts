@@ -79,6 +79,19 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     ),
   },
   {
+    name: 'parent-not-held',
+    what: 'a step ends its lease, but the next claim takes the waiting parent',
+    install: () =>
+      replaceMethod(JobTracker.prototype, 'unsuspendedEnd', () => (_at, _from, end) => end),
+  },
+  {
+    name: 'parent-ignores-failure',
+    what: 'a parent goes on after a child has failed',
+    install: changing((it) =>
+      it.kind === 'jobs' && it.step ? { ...it, step: { ...it.step, continues: true } } : it,
+    ),
+  },
+  {
     name: 'history-skips-block',
     what: 'a route leaves out the first block of each stretch of history',
     install: () =>

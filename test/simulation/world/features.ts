@@ -17,6 +17,8 @@ export interface Features {
   readonly mixed?: boolean;
   /** Whether that workload has a pool and priorities. */
   readonly pool?: boolean;
+  /** Whether its jobs have steps and follow-ups. */
+  readonly pipelines?: boolean;
   readonly kv?: boolean;
   readonly stream?: boolean;
   /** Pushes to several partitions at once, and acks by lease. */
@@ -38,6 +40,7 @@ export function featuresOf(seed: number, { commandBytesMax }: EngineLimits): Fea
     routes: seed % 16 === 5,
     mixed: seed % 13 < 5,
     pool: [0, 14, 28].includes(seed % 39),
+    pipelines: [2, 14, 17, 29].includes(seed % 39),
     kv: seed % 4 === 3,
     stream: seed % 8 === 5,
     entityLoad: seed % 3 === 1,

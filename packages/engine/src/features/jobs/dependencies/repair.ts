@@ -127,7 +127,7 @@ export function awaitChildrenAgain(context: PlanContext, parent: Job): void {
     );
   }
   updateJob(context, parent, {
-    flags: parent.flags & ~(JOB_FLAG.CHILD_FAILED | JOB_FLAG.RETRYING),
+    flags: (parent.flags & ~(JOB_FLAG.CHILD_FAILED | JOB_FLAG.RETRYING)) | JOB_FLAG.REPLAYED,
     blockers: link(context, parent, list, (it) => jobs.isPending(it) || hasFailed(jobs, it)),
   });
 }

@@ -23,6 +23,7 @@ import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { cancelDescendantsLater, setSide, storeJob, updateJob } from '../records/write.ts';
+import { isDeadlocked } from './deadlock.ts';
 import { unsuspendedEnd } from './suspension.ts';
 
 /** How long a parent waits for room for its dead letter. */
@@ -32,7 +33,7 @@ const NO_ROOM_WAIT_US = 1_000_000;
 export function advanceParent(context: PlanContext, job: Job): void {
   const { state } = context;
   if (!hasFlag(job, JOB_FLAG.CHILD_FAILED)) {
-    if (job.blockers > 0) storeJob(context, job, job);
+    if (job.blockers > 0) reviewRetried(context, job);
     else updateJob(context, job, { flags: job.flags & ~JOB_FLAG.SUSPENDED });
     return;
   }
@@ -41,12 +42,32 @@ export function advanceParent(context: PlanContext, job: Job): void {
   if (failed === undefined) return awaitChildrenAgain(context, job);
   if (!context.mayFile) return void storeJob(context, job, job, state.nowUs + NO_ROOM_WAIT_US);
   const error = failureOf(failed[0], state.feature(Jobs).stateOf(failed[1]), 'child');
+  const reached = reachedPlace(state, job);
+  // The claim that reaches its message makes it due again.
+  if (reached === undefined) storeJob(context, job, job, Infinity);
+  else reject(context, ...reached, error);
+}
+
+/** Fails a parent if a retry has put one of its descendants behind it. The reviews become rarer while nothing changes. */
+function reviewRetried(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const reached = context.mayFile ? reachedPlace(state, job) : undefined;
+  if (reached === undefined || !isDeadlocked(context, job))
+    return void storeJob(context, job, job, 2 * state.nowUs - job.updatedUs + NO_ROOM_WAIT_US);
+  updateJob(context, job, { flags: job.flags | JOB_FLAG.CHILD_FAILED });
+  reject(
+    context,
+    ...reached,
+    'its child could never run, because a retry has put it behind a job that waits for it: retry this job again',
+  );
+}
+
+function reachedPlace(state: State, job: Job): [at: GroupAt, offset: number] | undefined {
   for (const place of job.places) {
     const at = groupsAt(state, job, place).find((it) => isReached(state, it, place.offset));
-    if (at !== undefined) return reject(context, at, place.offset, error);
+    if (at !== undefined) return [at, place.offset];
   }
-  // The claim that reaches its message makes it due again.
-  storeJob(context, job, job, Infinity);
+  return undefined;
 }
 
 /** Whether a group holds back this waiting parent, and has no earlier message to deliver. */
@@ -81,12 +102,12 @@ function reject(context: PlanContext, at: GroupAt, offset: number, error: string
   appendNotices(context);
 }
 
-/** Handles an `ABORT` row: cancels the next child of its job, and so that child's descendants. */
+/** Handles an `ABORT` row: cancels a child and so its descendants. The newest goes first, or it would fail with a sibling. */
 export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row): void {
   const jobs = context.state.feature(Jobs);
-  const serial = jobs.lists.byParent.ceiling([lastNumber(key), lastNumber(value)], 1)?.[1];
+  const serial = jobs.lists.byParent.floor([lastNumber(key), lastNumber(value)], 1)?.[1];
   if (serial === undefined) return setSide(context, key);
-  setSide(context, key, numbersKey(serial + 1), deadlineUs);
+  setSide(context, key, numbersKey(serial - 1), deadlineUs);
   const child = new CatchUp(context).of(jobs.get(serial)!);
   if (isOpenState(child.state))
     cancelJob(context, child, { error: plainError('its parent has ended') });

@@ -10,6 +10,7 @@ import type { GroupState } from '../../../state/queue-state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { awaitedBy } from '../dependencies/links.ts';
 import { placeAt, rowNamed } from '../places.ts';
+import { SIDE, sideKey } from '../records/keys.ts';
 import { isHeldJob, isJobFor, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -33,12 +34,11 @@ export function refuseDeadlock(
     return refused(
       `a job may have ${JOB_LIMITS.depth} ancestors: use more steps in place of deeper children`,
     );
-  const search = new Search(
-    context,
-    chain.filter((it, i) => i === 0 || isSuspended(it)),
-  );
+  const free = chain.findIndex((it, i) => i > 0 && !waitsFor(jobs, it, chain[i - 1]!.serial));
+  const search = new Search(context, parent.tenant, free < 0 ? chain : chain.slice(0, free));
+  const submitter = new Submitter(context.scope);
   for (const [position, item] of items.entries()) {
-    const found = search.fromItem(item);
+    const found = search.fromItem(item, submitter);
     if (found === undefined) continue;
     return refused(
       `children[${position}] could never run, because it would wait for job ${shown(found.id)}, which waits for it: ` +
@@ -46,6 +46,16 @@ export function refuseDeadlock(
     );
   }
   return undefined;
+}
+
+/** Whether a parent waits for itself. Only a retry can cause that, because it puts messages at the end of their partitions. */
+export function isDeadlocked(context: PlanContext, parent: Job): boolean {
+  return new Search(context, parent.tenant, [parent]).fromParent(parent) !== undefined;
+}
+
+function waitsFor({ side }: Jobs, job: Job, serial: number): boolean {
+  const isWaiting = isHeldJob(job) || isSuspended(job);
+  return isWaiting && side.get(sideKey(job.tenant, SIDE.WAITER, serial, job.serial)) !== undefined;
 }
 
 function refused(message: string): Refused {
@@ -58,42 +68,58 @@ class Search {
   readonly #jobs: Jobs;
   /** The job of the step, and its waiting ancestors. */
   readonly #goals: readonly Job[];
-  readonly #submitter: Submitter;
+  readonly #tenant: string;
   readonly #seen = new Set<number>();
   readonly #open: number[] = [];
   #visitsLeft = VISITS_MAX;
 
-  constructor(context: PlanContext, goals: readonly Job[]) {
+  constructor(context: PlanContext, tenant: string, goals: readonly Job[]) {
     this.#context = context;
     this.#jobs = context.state.feature(Jobs);
     this.#goals = goals;
-    this.#submitter = new Submitter(context.scope);
+    this.#tenant = tenant;
   }
 
-  fromItem(item: JobItem): Job | undefined {
+  fromItem(item: JobItem, submitter: Submitter): Job | undefined {
     const { scope } = this.#context;
     const serialOf = (id: string): number => this.#jobs.serialOf(scope.tenant, id);
     const known =
       (item.id !== undefined && serialOf(item.id)) ||
       jobOfAlias(scope, item)?.serial ||
-      this.#submitter.jobOfKey(item)?.serial;
+      submitter.jobOfKey(item)?.serial;
     const awaited = [...(known ? [known] : []), ...item.dependsOn.map(serialOf)];
     const isNew = !known || item.followUp;
-    let found = this.#add(awaited) ?? (isNew ? this.#behind(item, this.#tailOf(item)) : undefined);
+    return (
+      this.#add(awaited) ??
+      (isNew ? this.#behind(item, this.#tailOf(item)) : undefined) ??
+      this.#run()
+    );
+  }
+
+  fromParent(parent: Job): Job | undefined {
+    return this.#add(this.#blockersOf(parent)) ?? this.#run();
+  }
+
+  #run(): Job | undefined {
+    let found: Job | undefined;
     while (found === undefined && this.#open.length > 0 && this.#visitsLeft-- > 0)
       found = this.#fromJob(this.#jobs.get(this.#open.pop()!));
     return found;
   }
 
   #fromJob(job: Job | undefined): Job | undefined {
-    const { state } = this.#context;
-    chargeWork(state, WORK.ROW);
+    chargeWork(this.#context.state, WORK.ROW);
     if (job === undefined || !isOpenState(job.state)) return undefined;
-    const awaited = job.blockers > 0 ? awaitedBy(state, job).map(([, serial]) => serial) : [];
-    this.#visitsLeft -= awaited.length >> 4;
-    return (
-      this.#add(awaited) ?? this.#behind(job, isHeldJob(job) ? this.#tailOf(job) : job.places[0])
-    );
+    const place = isHeldJob(job) ? this.#tailOf(job) : job.places[0];
+    return this.#add(this.#blockersOf(job)) ?? this.#behind(job, place);
+  }
+
+  #blockersOf(job: Job): number[] {
+    const { state } = this.#context;
+    const list = job.blockers > 0 ? awaitedBy(state, job) : [];
+    chargeWork(state, list.length);
+    this.#visitsLeft -= list.length >> 2;
+    return list.map(([, serial]) => serial).filter((it) => waitsFor(this.#jobs, job, it));
   }
 
   #add(serials: readonly number[]): Job | undefined {
@@ -107,8 +133,8 @@ class Search {
   }
 
   #tailOf({ queue, partition }: Pick<Job, 'queue' | 'partition'>): JobPlace | undefined {
-    const { state, scope } = this.#context;
-    const known = state.tenants.queuesOf(scope.tenant).get(queue);
+    const { state } = this.#context;
+    const known = state.tenants.queuesOf(this.#tenant).get(queue);
     const row = rowNamed(state, known, partition);
     return row === 0 ? undefined : placeAt(state, row, Infinity);
   }
@@ -122,9 +148,17 @@ class Search {
     const isAhead = (it: JobPlace): boolean =>
       it.partition === place.partition && it.offset < place.offset;
     const goal = this.#goals.find((it) => it.places.some(isAhead) && blocks(it));
-    const first = this.#jobs.places.suspendedFrom({ ...place, offset: 0 });
-    const isBlocked =
-      first !== undefined && isAhead(first) && blocks(this.#jobs.get(first.serial)!);
-    return goal ?? (isBlocked ? this.#add([first.serial]) : undefined);
+    const { places } = this.#jobs;
+    let next = goal ? undefined : places.suspendedFrom({ ...place, offset: 0 });
+    while (
+      next &&
+      isAhead(next) &&
+      blocks(this.#jobs.get(next.serial)!) &&
+      this.#visitsLeft-- > 0
+    ) {
+      this.#add([next.serial]);
+      next = places.suspendedFrom({ ...place, offset: next.offset + 1 });
+    }
+    return goal;
   }
 }

@@ -8,7 +8,7 @@ import { WORK, chargeWork } from '../../../state/work.ts';
 import { KvState } from '../../kv/state.ts';
 import { dataBytes, hasCompactJobs, hasPipelines, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
-import { SIDE, numbersKey, serialKey, sideKey } from './keys.ts';
+import { BEYOND, SIDE, numbersKey, serialKey, sideKey } from './keys.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -36,6 +36,9 @@ const RESULT_WAIT_US = 60_000_000;
 /** How long it waits for one that is not announced. A worker of release 0.4.0 shows itself within half a second. */
 export const RESULT_GRACE_US = 2_000_000;
 
+/** When a parent that was retried is checked for a deadlock, unless a child has ended by then. */
+const RETRY_REVIEW_US = 5_000_000;
+
 /** The flags of a job that lacks its result. */
 export const WITHOUT_RESULT = JOB_FLAG.BARE | JOB_FLAG.RESULT_DUE;
 
@@ -61,8 +64,10 @@ export function jobExpiryUs(job: Job): number {
 
 function deadlineOf(state: State, job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
-  if (isSuspended(job))
-    return job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED) ? job.updatedUs : Infinity;
+  if (isSuspended(job)) {
+    if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
+    return hasFlag(job, JOB_FLAG.REPLAYED) ? job.updatedUs + RETRY_REVIEW_US : Infinity;
+  }
   if (hasStaleLinks(state, job)) return job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
 }
@@ -135,7 +140,7 @@ function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): v
 
 /** Schedules the cancellation of a job's open descendants. */
 export function cancelDescendantsLater(context: PlanContext, { tenant, serial }: Job): void {
-  setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(0), context.state.nowUs);
+  setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(BEYOND), context.state.nowUs);
 }
 
 /** Writes a side row, or without a value removes it. */

@@ -1,0 +1,341 @@
+// Pipelines against a naive model, which predicts every state, step, delivery and result, across restarts.
+
+import { caseCount, isLongSuite } from '@queen-ts/base/testing';
+import { completed } from '@queen-ts/engine';
+import { readDependencies, readJobPage } from '@queen-ts/engine/internal';
+import {
+  dump,
+  EngineDriver,
+  isOpenState,
+  jobsCommand,
+  restoredFrom,
+  setMode,
+  settle,
+} from '@queen-ts/engine/testing';
+import { nextStep } from '@queen-ts/protocol';
+import { expect, it } from 'vitest';
+import { Dice } from '../simulation/world/dice.ts';
+import { testSeed } from '../support/seeds.ts';
+
+const AT = { queue: 'q', group: 'g' };
+const PARTITIONS = ['a', 'b', 'c', 'd', 'e'];
+
+const isOpen = (job) => isOpenState(job.state);
+const hasFailed = (job) => !isOpen(job) && job.state !== 'completed';
+
+/**
+ * A job `isHeld` outside its partition, or `waits` for its children in it. `needs` are its dependencies or children, and
+ * `blockers` those whose end it has yet to see.
+ */
+class Run {
+  readonly #dice: Dice;
+  readonly #driver: EngineDriver;
+  readonly #isPopMode: boolean;
+  readonly #jobs = [];
+  /** By partition, the jobs whose messages are not settled. */
+  readonly #lines = Object.fromEntries(PARTITIONS.map((it) => [it, []]));
+  #count = 0;
+
+  constructor(seed: number) {
+    this.#dice = new Dice(seed, 1);
+    this.#driver = new EngineDriver({ stepRowsMax: this.#dice.pick([1, 1000]) });
+    this.#driver.checksRows = false;
+    this.#driver.configure('q', { retryLimit: 1000, leaseTime: 10_000 });
+    this.#isPopMode = this.#dice.chance(0.5);
+    const options = { backoffMs: [0], maxDeliveries: 0, invisibleMs: 300_000 };
+    if (this.#isPopMode) setMode(this.#driver, { options });
+  }
+
+  play(steps: number): void {
+    const weights = {
+      submit: 3,
+      followUp: 1,
+      work: 14,
+      cancel: 0.7,
+      retry: 3,
+      nudge: 1,
+      restart: 0.3,
+    };
+    for (let i = 0; i < steps; i += 1) {
+      const step = this.#dice.weighted(Object.entries(weights));
+      this[step]();
+      this.#compare(`step ${i}: ${step}`);
+    }
+    for (let left = 2 * this.#jobs.length; left > 0 && this.#jobs.some(isOpen); left -= 1)
+      for (const partition of PARTITIONS) {
+        this.#driver.wait(10);
+        this.work(partition, 'completed');
+        this.#compare('the end');
+      }
+    expect(this.#jobs.filter(isOpen).map(({ id }) => id)).toEqual([]);
+    this.#driver.wait(30 * 86_400);
+    for (let round = 0; round < 40; round += 1) {
+      this.#plan();
+      this.#driver.wait(30 * 86_400);
+    }
+    // Only the tombstones of cancelled jobs outlast the records.
+    expect(
+      dump(this.#driver.replica).filter((it) => /^job \{|^job side row (?!.*\\u0000t)/.test(it)),
+    ).toEqual([]);
+  }
+
+  submit(): void {
+    const needs = this.#jobs.slice(-4).filter(() => this.#dice.chance(0.1));
+    const job = this.#newJob({ needs });
+    this.#plan(jobsCommand([this.#itemOf(job)], this.#driver.mintId()));
+    this.#add(job);
+  }
+
+  followUp(): void {
+    const job = this.#newJob({ partition: 'a', key: 'k', isTolerant: true });
+    this.#plan(
+      jobsCommand([{ ...this.#itemOf(job), key: 'k', followUp: true }], this.#driver.mintId()),
+    );
+    const last = this.#jobs.findLast((it) => it.key && isOpen(it));
+    if (last?.isHeld) last.payload = job.id;
+    else this.#add(Object.assign(job, { blockers: last ? [last] : [] }));
+  }
+
+  /** Pops one message of a partition, and settles it. */
+  work(
+    partition = this.#dice.pick(PARTITIONS),
+    action = this.#dice.pick(['step', 'step', 'completed', 'completed', 'dlq', 'failed']),
+  ): void {
+    const line = this.#lines[partition];
+    const free = this.#isPopMode
+      ? line.filter((it) => !it.waits)
+      : line.slice(0, 1).filter((it) => !it.waits);
+    const [message] = this.#driver.pop({ ...AT, partition, batch: 1 }).messages;
+    // A claim holds back the waiting parents that it meets.
+    const before = message
+      ? line.slice(
+          0,
+          line.findIndex((it) => it.payload === message.data),
+        )
+      : line;
+    for (const it of this.#isPopMode ? before : before.slice(0, 1)) it.isReached ||= it.waits;
+    expect(message === undefined, partition).toBe(free.length === 0);
+    if (message === undefined) return this.#plan();
+    const job = free.find((it) => it.payload === message.data);
+    expect([job?.id, message.step ?? 0]).toEqual([job.id, job.step]);
+    if (job.step > 0) {
+      const { jobs } = completed(readDependencies(this.#driver.engine.view(0), job.id, undefined));
+      expect(jobs.map(({ id }) => id)).toEqual(job.needs.map(({ id }) => id));
+      for (const [i, it] of jobs.entries())
+        expect(it.hasFailed).toBe(job.needs[i].state !== 'completed');
+    }
+    if (action === 'step' && this.#step(job, message)) return;
+    const status = action === 'step' ? 'failed' : action;
+    const named = { ...message, partition: message.partitionNumber, status };
+    const holder = this.#holderOf(message);
+    if (status === 'completed')
+      this.#plan({ kind: 'changeJob', id: job.id, action: 'complete', result: '1', ...holder });
+    if (this.#isPopMode) settle(this.#driver, [{ ...message, status }]);
+    else this.#driver.ack([named], 'g');
+    this.#plan();
+    if (status !== 'failed') this.#end(job, status === 'dlq' ? 'failed' : 'completed');
+  }
+
+  #holderOf({ receipt, lease }) {
+    return this.#isPopMode ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
+  }
+
+  /** Returns false if the step must be refused, because a child would wait for the job. */
+  #step(job, message): boolean {
+    const children = [];
+    for (let left = this.#dice.between(0, 3); left > 0; left -= 1)
+      children.push(
+        this.#newJob({ parent: job, needs: children.filter(() => this.#dice.chance(0.2)) }),
+      );
+    const continues = this.#dice.chance(0.3);
+    const step = { id: job.id, continues, ...this.#holderOf(message) };
+    const command = {
+      ...jobsCommand(
+        children.map((it) => this.#itemOf(it)),
+        this.#driver.mintId(4),
+      ),
+      step,
+    };
+    const isStuck = children.some((it) => this.#awaits(it, job, new Set()));
+    const { kind } = this.#driver.plan(command);
+    expect(kind).toBe(isStuck ? 'refused' : 'jobs');
+    if (isStuck) return false;
+    if (this.#dice.chance(0.3)) expect(this.#driver.plan(command).kind).toBe('jobs');
+    this.#plan();
+    for (const it of children) this.#add(it);
+    Object.assign(job, {
+      step: job.step + 1,
+      needs: children,
+      blockers: children,
+      waits: true,
+      isReached: true,
+      isTolerant: continues,
+    });
+    return true;
+  }
+
+  #awaits(job, goal, seen: Set<unknown>): boolean {
+    if (job === goal) return true;
+    if (seen.has(job) || !isOpen(job)) return false;
+    seen.add(job);
+    const line = this.#isPopMode ? [] : this.#lines[job.partition];
+    const ahead = line.includes(job) ? line.slice(0, line.indexOf(job)) : line;
+    return [...job.blockers, ...ahead].some((it) => this.#awaits(it, goal, seen));
+  }
+
+  cancel(): void {
+    const open = this.#jobs.filter(isOpen);
+    if (open.length === 0) return;
+    const job = this.#dice.pick(open);
+    this.#plan({ kind: 'changeJob', id: job.id, action: 'cancel' });
+    this.#cancel(job);
+  }
+
+  #cancel(job): void {
+    if (isOpen(job)) this.#end(job, 'cancelled');
+    for (const it of this.#jobs) if (it.parent === job) this.#cancel(it);
+  }
+
+  retry(): void {
+    const failed = this.#jobs.filter((it) => it.state === 'failed');
+    if (failed.length === 0) return;
+    const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5)];
+    const { retried } = this.#plan({ kind: 'retryJob', id: job.id, dependents });
+    expect(retried).toBe(this.#reopen(job));
+    if (retried && dependents) this.#reopenDependents(job);
+  }
+
+  #reopen(job): boolean {
+    if (job.state !== 'failed' || (job.key && this.#jobs.some((it) => it.key && isOpen(it))))
+      return false;
+    if (job.isHeld && job.needs.some(hasFailed)) return false;
+    Object.assign(job, {
+      state: 'waiting',
+      waits: job.hasFailedChild,
+      isReached: false,
+      hasFailedChild: false,
+    });
+    if (!job.isHeld) this.#lines[job.partition].push(job);
+    if (job.isHeld || job.waits) job.blockers = job.needs;
+    for (const it of job.waits ? job.needs : []) this.#reopen(it);
+    return true;
+  }
+
+  #reopenDependents(job): void {
+    for (const it of this.#jobs) {
+      const isCause = it.needs.includes(job) && (it.isHeld || it.hasFailedChild);
+      if (isCause && !it.needs.some(hasFailed) && this.#reopen(it)) this.#reopenDependents(it);
+    }
+  }
+
+  /** None of these may let a waiting parent run. */
+  nudge(): void {
+    this.#plan({ kind: 'retryGroup', ...AT });
+  }
+
+  restart(): void {
+    expect(dump(restoredFrom(this.#driver))).toEqual(dump(this.#driver.replica));
+  }
+
+  #newJob(fields) {
+    const id = `j${this.#count++}`;
+    const partition = this.#dice.pick(PARTITIONS);
+    const job = {
+      id,
+      payload: id,
+      partition,
+      state: 'waiting',
+      step: 0,
+      isHeld: true,
+      needs: [],
+      ...fields,
+    };
+    return Object.assign(job, { blockers: job.needs });
+  }
+
+  #itemOf({ id, partition, needs }) {
+    return { ...AT, id, partition, payload: id, dependsOn: needs.map((it) => it.id) };
+  }
+
+  #add(job): void {
+    this.#jobs.push(job);
+  }
+
+  #end(job, state: string): void {
+    Object.assign(job, { state, waits: false });
+    this.#lines[job.partition] = this.#lines[job.partition].filter((it) => it !== job);
+  }
+
+  /** Returns whether background work changes the job. */
+  #advance(job): boolean {
+    if (!isOpen(job) || !(job.isHeld || job.waits)) return false;
+    // A parent that is about to fail waits again if its child was retried. It may learn that only when it is reached.
+    if (job.hasFailedChild && !job.needs.some(hasFailed) && (job.isReached || job.isShownFree))
+      Object.assign(job, { hasFailedChild: false, blockers: job.needs });
+    const hasFailure = !job.isTolerant && job.blockers.some(hasFailed);
+    job.blockers = job.blockers.filter(isOpen);
+    job.hasFailedChild ||= job.waits && hasFailure;
+    if (job.hasFailedChild ? job.isReached : hasFailure) this.#end(job, 'failed');
+    else if (job.blockers.length > 0 || job.hasFailedChild) return false;
+    else {
+      if (job.isHeld) this.#lines[job.partition].push(job);
+      Object.assign(job, { isHeld: false, waits: false });
+    }
+    return true;
+  }
+
+  #compare(when: string): void {
+    const { jobs } = completed(
+      readJobPage(this.#driver.replica.view(0), { limit: 1000, before: 2 ** 53 }),
+    );
+    for (const { job } of jobs.filter((it) => it.job.state === 'failed')) {
+      const own = this.#jobs.find(({ id }) => id === job.id);
+      // A retry can cause a deadlock, which ends with the failure of a parent in it.
+      if (!own.waits || !own.blockers.some((it) => this.#awaits(it, own, new Set()))) continue;
+      own.hasFailedChild = true;
+      this.#end(own, 'failed');
+    }
+    for (const { job, waitingFor } of jobs)
+      this.#jobs.find(({ id }) => id === job.id).isShownFree = waitingFor === undefined;
+    // In pop mode a claim may also look beyond the message that it takes.
+    for (const { job } of this.#isPopMode ? jobs : [])
+      this.#jobs.find(({ id }) => id === job.id).isReached ||= job.state === 'failed';
+    while (this.#jobs.some((it) => this.#advance(it)));
+    const shown = jobs.map(({ job, waitingFor, parent }) =>
+      [job.id, job.state, job.step, waitingFor, parent].join(),
+    );
+    const waitOf = (it) =>
+      (isOpen(it) && (it.isHeld ? 'dependencies' : it.waits && 'children')) || '';
+    expect(shown.toSorted(), when).toEqual(
+      this.#jobs
+        .map((it) => [it.id, it.state, it.step, waitOf(it), it.parent?.id].join())
+        .toSorted(),
+    );
+    // Jobs that enter a partition in the same background work may do so in any order.
+    const offsets = new Map(jobs.map(({ job }) => [job.id, job.places[0]?.offset]));
+    for (const line of Object.values(this.#lines))
+      line.sort((a, b) => offsets.get(a.id) - offsets.get(b.id));
+  }
+
+  /** Plans all steps of a command, and then the background work. Returns the last outcome. */
+  #plan(command?) {
+    const { engine } = this.#driver;
+    let outcome;
+    for (let step = command; step !== undefined; step = nextStep(step, outcome))
+      outcome = this.#driver.plan(step);
+    while (engine.nextDeadlineUs() <= this.#driver.nowUs + 10)
+      this.#driver.cycle(() => engine.planDue());
+    return outcome;
+  }
+}
+
+it('pipelines do what the model does', () => {
+  for (let i = 0; i < (isLongSuite() ? caseCount(500) : 20); i += 1) {
+    const seed = testSeed() + i;
+    try {
+      new Run(seed).play(120);
+    } catch (cause) {
+      throw new Error(`seed ${seed}`, { cause });
+    }
+  }
+});

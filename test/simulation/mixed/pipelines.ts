@@ -1,0 +1,136 @@
+// Workers that end steps with children, operators who retry, and the properties of parents.
+
+import { isOpenState, isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
+import type { Job } from '@queen-ts/engine/testing';
+import type { PopOutcome } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { settle } from './consumers.ts';
+import { ENTITIES, GROUP, submit } from './scene.ts';
+import type { Scene, Script } from './scene.ts';
+
+export const PIPELINES = 'a parent runs its next step once, after its children';
+
+/** The key of all follow-ups. Such a job may run with the payload of a later submit. */
+export const FOLLOWED_KEY = 'f';
+
+type Item = Readonly<Record<'id' | 'queue' | 'partition' | 'group', string>> & {
+  readonly payload: unknown;
+  readonly dependsOn: readonly string[];
+};
+
+/** What the checks of jobs know. */
+interface Known {
+  readonly records: ReadonlyMap<number, Job>;
+  readonly completed: ReadonlySet<string>;
+  note(id: string, partition: string, dependsOn: string[]): void;
+}
+
+export class MixedPipelines {
+  readonly #scene: Scene;
+  readonly #known: Known;
+  /** By the id of a child, the request that has named it. */
+  readonly #steps = new Map<string, { children: string[]; continues: boolean }>();
+  /** By the serial of a parent and its step, the children that were stored. */
+  readonly #stored = new Map<string, string[]>();
+
+  /** The jobs that have ever ended. One may be open again after a retry. */
+  readonly #ended = new Set<string>();
+
+  constructor(scene: Scene, known: Known) {
+    this.#scene = scene;
+    this.#known = known;
+  }
+
+  /** A parent that waits for no open child, or an open child of a cancelled parent. */
+  get stuck(): string | undefined {
+    const { records } = this.#known;
+    const open = [...records.values()].filter((it) => isOpenState(it.state));
+    return open.find(
+      (job) =>
+        records.get(job.parent)?.state === 'cancelled' ||
+        (isSuspended(job) && !open.some(({ parent }) => parent === job.serial)),
+    )?.id;
+  }
+
+  *act(): Script {
+    const { host, dice } = this.#scene;
+    if (host.clusterVersion() < SINCE_VERSION.pipelines) return;
+    const failed = [...this.#known.records.values()].filter(({ state }) => state === 'failed');
+    if (failed.length > 0 && dice.chance(0.5)) return yield* this.#retry(dice.pick(failed));
+    const parent = this.#item(dice.pick(ENTITIES));
+    const followUp = dice.chance(0.15) && { key: FOLLOWED_KEY, followUp: true };
+    yield* submit(jobsCommand([{ ...parent, ...followUp }], this.#scene.mint()));
+    for (const child of yield* this.#step(parent)) {
+      if (dice.chance(0.2)) yield* this.#step(child);
+      else yield* this.#end(child, dice.pick(['completed', 'completed', 'dlq'] as const));
+    }
+  }
+
+  #item(partition: string, dependsOn: string[] = []): Item {
+    const { data: payload, ...item } = this.#scene.item(this.#scene.source(), partition);
+    this.#known.note(item.id, partition, dependsOn);
+    return { ...item, partition, payload, dependsOn, group: GROUP.work };
+  }
+
+  *#pop({ queue, partition, group }: Item): Script<PopOutcome | undefined> {
+    const fields = { queue, partition, group, batch: 50, leaseSeconds: 1 };
+    const outcome = yield* submit(popCommand(fields, this.#scene.mint()));
+    return outcome?.kind === 'pop' && outcome.claims.length > 0 ? outcome : undefined;
+  }
+
+  *#end(item: Item, status: 'completed' | 'dlq'): Script {
+    const popped = yield* this.#pop(item);
+    if (popped !== undefined) yield* settle(this.#scene, popped, status);
+  }
+
+  /** Ends a step of the last job that a partition delivers, and returns the children. It may repeat its request. */
+  *#step(at: Item): Script<Item[]> {
+    const scene = this.#scene;
+    const { dice } = scene;
+    const { claims, leaseId } = (yield* this.#pop(at)) ?? {};
+    const { partitionNumber, jobs } = claims?.[0] ?? {};
+    if (jobs === undefined) return [];
+    const id = scene.jobPlaces.get(`${partitionNumber} ${jobs.at(-1)! - 1}`)!;
+    const partitions = ENTITIES.filter((it) => it !== at.partition || dice.chance(0.1));
+    const items: Item[] = [];
+    for (let left = dice.pick([0, 1, 1, 2, 3]); left > 0; left -= 1) {
+      const dependsOn = items.filter(() => dice.chance(0.2)).map((it) => it.id);
+      items.push(this.#item(dice.pick(partitions), dependsOn));
+    }
+    const sent = { children: items.map((it) => it.id), continues: dice.chance(0.3) };
+    for (const it of items) this.#steps.set(it.id, sent);
+    const step = { id, leaseId, state: '1', progress: undefined, continues: sent.continues };
+    for (let left = 2; left > 0; left -= 1) {
+      const outcome = yield* submit({ ...jobsCommand(items, scene.mint(4)), step });
+      if (outcome !== undefined && dice.chance(0.8)) break;
+    }
+    return items;
+  }
+
+  *#retry({ id }: Job): Script {
+    const dependents = this.#scene.dice.chance(0.5);
+    const outcome = yield* submit({ kind: 'retryJob', id, dependents });
+    if (outcome?.kind === 'retryJob' && outcome.retried) this.#scene.host.count('jobRetried');
+  }
+
+  /** Sees each change of a record. The children of a step are stored just before their parent changes. */
+  problemOfChange(old: Job | undefined, job: Job): string | undefined {
+    if (!isOpenState(job.state)) this.#ended.add(job.id);
+    if (old === undefined && job.parent !== 0) {
+      const key = `${job.parent} ${job.parentStep}`;
+      this.#stored.set(key, [...(this.#stored.get(key) ?? []), job.id]);
+    }
+    if (old === undefined || job.step === 0) return undefined;
+    const children = this.#stored.get(`${job.serial} ${job.step - 1}`) ?? [];
+    const sent = this.#steps.get(children[0] ?? '');
+    if (children.join() !== (sent?.children.join() ?? ''))
+      return `has the children ${children.join()}`;
+    if (job.step !== old.step && (job.step !== old.step + 1 || isSuspended(old)))
+      return `goes from step ${old.step} to ${job.step}`;
+    if (!isSuspended(old) || isSuspended(job) || !isOpenState(job.state)) return undefined;
+    const ended = sent?.continues ? this.#ended : this.#known.completed;
+    const early = children.find((id) => !ended.has(id));
+    if (children.length > 0) this.#scene.host.count('jobStepResumed');
+    return early && `goes on before its child ${early}`;
+  }
+}
