@@ -57,6 +57,8 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'no-handover-grace': [20276, 'I4 leases last'],
   'no-reserve': [31, 'a quiet user is not refused'],
   'overlapping-changes': [20282, 'members change one at a time'],
+  'parent-ignores-failure': [263, 'goes on before its child'],
+  'parent-not-held': [263, 'waits for its children is delivered'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
   'purge-too-much': [221, 'nodes stop for a reason'],
   'reload-newer-state': [20296, 'I1 nothing acknowledged is lost'],

@@ -22,9 +22,6 @@ import { PROFILES } from './world/profiles.ts';
 /** The long suite adds a range of consecutive seeds. */
 const range = (full: number): number[] => seedRange(isLongSuite() ? caseCount(full) : 0);
 
-/** The seeds of CI complete too few jobs to read a long result. `test/model/mixed.test.ts` requires that event. */
-const REACHED_EVENTS = MIXED_EVENTS.filter((it) => it !== 'jobLongResultRead');
-
 /** What must have happened, because a cluster that does nothing violates nothing either. */
 const EXPECTED = [
   'readFromSegment',
@@ -41,7 +38,7 @@ const EXPECTED = [
   'kafkaTransactionCommitted',
   'acks by lease count committed completions',
   ...(isLongSuite()
-    ? ['diskFull', 'kafkaCommitFenced', 'readAwaitsRepair', 'readCompacted', ...REACHED_EVENTS]
+    ? ['diskFull', 'kafkaCommitFenced', 'readAwaitsRepair', 'readCompacted', ...MIXED_EVENTS]
     : []),
 ];
 

@@ -6,7 +6,7 @@ import { testSeed } from '../support/seeds.ts';
 const DEFAULT_SEED = 20_260;
 
 /** Short runs that have every feature between them. */
-export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 337, 351];
+export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 
 /** A long run that favours seeks, repairs and positions, which other seeds seldom have. */
 export const GROUP_MOVES_SEED = 407;

@@ -82,6 +82,9 @@ export class MixedChecks {
         'retention removes only what is old or completed',
         this.#removal(partition, effect, at.nowUs),
       );
+    // A parent fails with its child, also where its group has not got this copy.
+    if (effect.kind === EFFECT.DEAD_LETTER_PUT && errorOf(effect, entry).startsWith('its child '))
+      this.#leased.set(`${effect.partition} ${effect.group}`, Math.max(effect.offset + 1, this.#leased.get(`${effect.partition} ${effect.group}`) ?? 0));
     if (effect.kind === EFFECT.DEAD_LETTER_PUT)
       report('a suspect with expiries left survives one', this.#suspect(partition, effect, entry));
     if (effect.kind === EFFECT.CURSOR_PUT)

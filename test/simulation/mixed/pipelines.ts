@@ -10,6 +10,8 @@ import type { Scene, Script } from './scene.ts';
 
 export const PIPELINES = 'a parent runs its next step once, after its children';
 
+const CHILDREN_MAX = 30;
+
 /** The key of all follow-ups. Such a job may run with the payload of a later submit. */
 export const FOLLOWED_KEY = 'f';
 
@@ -56,6 +58,8 @@ export class MixedPipelines {
     const { host, dice } = this.#scene;
     if (host.clusterVersion() < SINCE_VERSION.pipelines) return;
     const failed = [...this.#known.records.values()].filter(({ state }) => state === 'failed');
+    // More would outlast the time that a run has to finish, because ordered pipelines wait for each other.
+    if (this.#steps.size > CHILDREN_MAX) return;
     if (failed.length > 0 && dice.chance(0.5)) return yield* this.#retry(dice.pick(failed));
     const parent = this.#item(dice.pick(ENTITIES));
     const followUp = dice.chance(0.15) && { key: FOLLOWED_KEY, followUp: true };

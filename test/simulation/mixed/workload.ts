@@ -59,7 +59,7 @@ export class MixedWorkload {
       ...optional.filter(() => dice.chance(0.6)),
     ];
     if (hasPool) this.#scripts.push([() => this.checks.pool.act(), 6], [work, 12]);
-    if (hasPipelines) this.#scripts.push([() => this.checks.jobs.pipelines.act(), 40]);
+    if (hasPipelines) this.#scripts.push([() => this.checks.jobs.pipelines.act(), 24]);
   }
 
   /** What keeps the run from ending, if anything does. */

@@ -33,7 +33,7 @@ const NO_ROOM_WAIT_US = 1_000_000;
 export function advanceParent(context: PlanContext, job: Job): void {
   const { state } = context;
   if (!hasFlag(job, JOB_FLAG.CHILD_FAILED)) {
-    if (job.blockers > 0) reviewRetried(context, job);
+    if (job.blockers > 0) reviewWait(context, job);
     else updateJob(context, job, { flags: job.flags & ~JOB_FLAG.SUSPENDED });
     return;
   }
@@ -48,8 +48,8 @@ export function advanceParent(context: PlanContext, job: Job): void {
   else reject(context, ...reached, error);
 }
 
-/** Fails a parent if a retry has put one of its descendants behind it. The reviews become rarer while nothing changes. */
-function reviewRetried(context: PlanContext, job: Job): void {
+/** Fails a parent if a retry or a route has put one of its descendants behind it. The reviews become rarer while nothing changes. */
+function reviewWait(context: PlanContext, job: Job): void {
   const { state } = context;
   const reached = context.mayFile ? reachedPlace(state, job) : undefined;
   if (reached === undefined || !isDeadlocked(context, job))
@@ -58,7 +58,7 @@ function reviewRetried(context: PlanContext, job: Job): void {
   reject(
     context,
     ...reached,
-    'its child could never run, because a retry has put it behind a job that waits for it: retry this job again',
+    'its child could never run, because a retry or a route has put it behind a job that waits for it: retry this job again',
   );
 }
 

@@ -9,7 +9,7 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { awaitedBy } from '../dependencies/links.ts';
-import { placeAt, rowNamed } from '../places.ts';
+import { groupsAt, isAhead, placeAt, rowNamed } from '../places.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
 import { isHeldJob, isJobFor, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
@@ -48,7 +48,7 @@ export function refuseDeadlock(
   return undefined;
 }
 
-/** Whether a parent waits for itself. Only a retry can cause that, because it puts messages at the end of their partitions. */
+/** Whether a parent waits for itself. A retry or a route can cause that, because each puts messages at the end of partitions. */
 export function isDeadlocked(context: PlanContext, parent: Job): boolean {
   return new Search(context, parent.tenant, [parent]).fromParent(parent) !== undefined;
 }
@@ -110,8 +110,16 @@ class Search {
   #fromJob(job: Job | undefined): Job | undefined {
     chargeWork(this.#context.state, WORK.ROW);
     if (job === undefined || !isOpenState(job.state)) return undefined;
-    const place = isHeldJob(job) ? this.#tailOf(job) : job.places[0];
-    return this.#add(this.#blockersOf(job)) ?? this.#behind(job, place);
+    const found = this.#add(this.#blockersOf(job));
+    if (found !== undefined || isHeldJob(job)) return found ?? this.#behind(job, this.#tailOf(job));
+    const { state } = this.#context;
+    const ways = job.places.filter((place) =>
+      groupsAt(state, job, place).some((at) => isAhead(state, at, place.offset)),
+    );
+    if (ways.length < 2) return this.#behind(job, ways[0] ?? job.places[0]);
+    // One copy that can be delivered is enough.
+    const goals = ways.map((place) => this.#goalBefore(job, place));
+    return goals.includes(undefined) ? undefined : goals[0];
   }
 
   #blockersOf(job: Job): number[] {
@@ -142,23 +150,25 @@ class Search {
   /** Follows the waits of a message for the jobs ahead of it. */
   #behind(waiter: Pick<Job, 'group'>, place: JobPlace | undefined): Job | undefined {
     if (place === undefined) return undefined;
-    const blocks = (job: Job): boolean =>
-      isJobFor(waiter, job.group!) &&
-      this.#context.state.groups.get(job.runner)?.isPopMode !== true;
-    const isAhead = (it: JobPlace): boolean =>
-      it.partition === place.partition && it.offset < place.offset;
-    const goal = this.#goals.find((it) => it.places.some(isAhead) && blocks(it));
+    const goal = this.#goalBefore(waiter, place);
     const { places } = this.#jobs;
     let next = goal ? undefined : places.suspendedFrom({ ...place, offset: 0 });
-    while (
-      next &&
-      isAhead(next) &&
-      blocks(this.#jobs.get(next.serial)!) &&
-      this.#visitsLeft-- > 0
-    ) {
+    while (next && this.#blocks(this.#jobs.get(next.serial)!, waiter, place) && this.#visitsLeft-- > 0) {
       this.#add([next.serial]);
       next = places.suspendedFrom({ ...place, offset: next.offset + 1 });
     }
     return goal;
+  }
+
+  #goalBefore(waiter: Pick<Job, 'group'>, place: JobPlace): Job | undefined {
+    return this.#goals.find((it) => this.#blocks(it, waiter, place));
+  }
+
+  #blocks(parent: Job, waiter: Pick<Job, 'group'>, { partition, offset }: JobPlace): boolean {
+    return (
+      parent.places.some((it) => it.partition === partition && it.offset < offset) &&
+      isJobFor(waiter, parent.group!) &&
+      this.#context.state.groups.get(parent.runner)?.isPopMode !== true
+    );
   }
 }

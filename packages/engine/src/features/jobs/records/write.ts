@@ -36,8 +36,8 @@ const RESULT_WAIT_US = 60_000_000;
 /** How long it waits for one that is not announced. A worker of release 0.4.0 shows itself within half a second. */
 export const RESULT_GRACE_US = 2_000_000;
 
-/** When a parent that was retried is checked for a deadlock, unless a child has ended by then. */
-const RETRY_REVIEW_US = 5_000_000;
+/** When a parent that was retried or routed is checked for a deadlock, unless a child has ended by then. */
+const REVIEW_US = 5_000_000;
 
 /** The flags of a job that lacks its result. */
 export const WITHOUT_RESULT = JOB_FLAG.BARE | JOB_FLAG.RESULT_DUE;
@@ -66,7 +66,7 @@ function deadlineOf(state: State, job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
   if (isSuspended(job)) {
     if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
-    return hasFlag(job, JOB_FLAG.REPLAYED) ? job.updatedUs + RETRY_REVIEW_US : Infinity;
+    return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1 ? job.updatedUs + REVIEW_US : Infinity;
   }
   if (hasStaleLinks(state, job)) return job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
