@@ -8,12 +8,12 @@ import { MixedRun } from './run-mixed.ts';
 
 const CYCLES = 300;
 
-it.each([[20_651, "a tenant's deletion freed the name of a new queue's filtered group"], [20_689, "a route put a child's only copy behind its parent"]])(
-  'seed %d, in which %s',
-  (seed) => {
-    expect(() => new MixedRun(seed).run(CYCLES)).not.toThrow();
-  },
-);
+it.each([
+  [20_651, "a tenant's deletion freed the name of a new queue's filtered group"],
+  [20_689, "a route put a child's only copy behind its parent"],
+])('seed %d, in which %s', (seed) => {
+  expect(() => new MixedRun(seed).run(CYCLES)).not.toThrow();
+});
 
 it('mixed features violate nothing, and each has an effect', { timeout: 3_600_000 }, () => {
   const events = new Set<string>();

@@ -58,7 +58,10 @@ export class MixedRun implements Host {
     };
     this.#replicas = new Replicas(this.dice.chance(0.5) ? small : {});
     this.#replicas.compareEvery = 32;
-    this.#workload = new MixedWorkload(this, { hasPool: seed % 3 === 0, hasPipelines: seed % 4 === 1 });
+    this.#workload = new MixedWorkload(this, {
+      hasPool: seed % 3 === 0,
+      hasPipelines: seed % 4 === 1,
+    });
   }
 
   hashKey(): Uint32Array {

@@ -84,7 +84,10 @@ export class MixedChecks {
       );
     // A parent fails with its child, also where its group has not got this copy.
     if (effect.kind === EFFECT.DEAD_LETTER_PUT && errorOf(effect, entry).startsWith('its child '))
-      this.#leased.set(`${effect.partition} ${effect.group}`, Math.max(effect.offset + 1, this.#leased.get(`${effect.partition} ${effect.group}`) ?? 0));
+      this.#leased.set(
+        `${effect.partition} ${effect.group}`,
+        Math.max(effect.offset + 1, this.#leased.get(`${effect.partition} ${effect.group}`) ?? 0),
+      );
     if (effect.kind === EFFECT.DEAD_LETTER_PUT)
       report('a suspect with expiries left survives one', this.#suspect(partition, effect, entry));
     if (effect.kind === EFFECT.CURSOR_PUT)

@@ -153,7 +153,11 @@ class Search {
     const goal = this.#goalBefore(waiter, place);
     const { places } = this.#jobs;
     let next = goal ? undefined : places.suspendedFrom({ ...place, offset: 0 });
-    while (next && this.#blocks(this.#jobs.get(next.serial)!, waiter, place) && this.#visitsLeft-- > 0) {
+    while (
+      next &&
+      this.#blocks(this.#jobs.get(next.serial)!, waiter, place) &&
+      this.#visitsLeft-- > 0
+    ) {
       this.#add([next.serial]);
       next = places.suspendedFrom({ ...place, offset: next.offset + 1 });
     }

@@ -66,7 +66,9 @@ function deadlineOf(state: State, job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
   if (isSuspended(job)) {
     if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
-    return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1 ? job.updatedUs + REVIEW_US : Infinity;
+    return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1
+      ? job.updatedUs + REVIEW_US
+      : Infinity;
   }
   if (hasStaleLinks(state, job)) return job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
