@@ -86,6 +86,7 @@ export {
   pendingUntil,
   PENDING_OFFSET,
 } from './messaging/push/delays.ts';
+export { JOB_LIFETIMES } from './features/jobs/convention.ts';
 export { MISSED_POLICIES, scheduleTxn } from './features/schedules/feature.ts';
 export type {
   PutScheduleCommand,

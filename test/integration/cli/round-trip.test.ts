@@ -92,6 +92,7 @@ const SCHEDULE = {
   everyMs: [1001, 5_400_000],
   missed: ['latest', 'all', 'none'],
   skipIfUnfinished: FLAGS,
+  job: FLAGS,
 };
 
 const EPHEMERAL = {

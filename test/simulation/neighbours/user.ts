@@ -5,7 +5,12 @@ import { ackCommand, jobsCommand, popCommand, settleCommand } from '@queen-ts/en
 import type { PopFields } from '@queen-ts/engine/testing';
 import { SEALING } from '@queen-ts/protocol';
 import type { Access, AckCommand, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE, jobIdIn, jobTransactionId } from '@queen-ts/protocol/internal';
+import {
+  JOBS_NAMESPACE,
+  jobIdIn,
+  jobTransactionId,
+  SINCE_VERSION,
+} from '@queen-ts/protocol/internal';
 import { receiptsOf } from '../clients/sharer.ts';
 import type { SubmitsRun } from '../invariants/submits-run.ts';
 import { FILTERS } from '../mixed/consumers.ts';
@@ -121,12 +126,15 @@ export class User {
     return this.send({ ...this.scene.push(items), delays }, access);
   }
 
-  /** The schedule has the item's id as its name. */
+  /** The schedule has the item's id as its name, and may submit jobs. */
   schedule({ queue, partition, id, data }: Item, everyMs: number): Script<Outcome | undefined> {
     const none = new Uint8Array(0);
     const timing = { cron: '', timezone: 'UTC', everyMs, missed: 'latest' } as const;
     const message = { headers: none, payload: encodeUtf8(JSON.stringify(data)), fingerprint: none };
-    const definition = { ...timing, ...message, queue, partition, producerSub: undefined };
+    const { host, dice } = this.scene;
+    const isJob = host.clusterVersion() >= SINCE_VERSION.pipelines && dice.chance(0.5);
+    const target = { queue, partition, ...(isJob && { submitsJob: true as const }) };
+    const definition = { ...timing, ...message, ...target, producerSub: undefined };
     const sealing = SEALING.WAIVED;
     return this.send({ kind: 'schedule', op: 'put', name: id, definition, sealing });
   }

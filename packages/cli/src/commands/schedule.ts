@@ -20,7 +20,7 @@ import type { ListOptions } from './list-command.ts';
 import { shortTime } from './message-columns.ts';
 
 interface PutOptions
-  extends ConnectionOptions, Pick<ScheduleOptions, 'missed' | 'skipIfUnfinished'> {
+  extends ConnectionOptions, Pick<ScheduleOptions, 'missed' | 'skipIfUnfinished' | 'job'> {
   readonly data: string;
   readonly cron?: string;
   readonly timezone?: string;
@@ -48,7 +48,8 @@ export function addSchedule(program: Command, context: CliContext): void {
     namedCommand(parent, action, description).action((name: string, options: ConnectionOptions) =>
       withBroker(context, options, async ({ queen, out }) => {
         const result = await queen.schedules[action](name);
-        out.result(result, `${done} schedule ${name}.${nextRunOf(result)}`);
+        const job = result.jobId === undefined ? '' : ` Job: ${result.jobId}.`;
+        out.result(result, `${done} schedule ${name}.${job}${nextRunOf(result)}`);
       }),
     );
   }
@@ -78,6 +79,7 @@ function addPut(parent: Command, context: CliContext): void {
         .argParser(parseDuration)
         .conflicts(['cron', 'timezone']),
     )
+    .option('--job', 'submit a job at each run, not a plain message')
     .option('--skip-if-unfinished', 'skip a run while the last one is not settled')
     .addOption(
       new Option('--missed <policy>', 'what fires after an outage (default: latest)').choices([
@@ -89,13 +91,14 @@ function addPut(parent: Command, context: CliContext): void {
     .option('-p, --partition <name>', 'the partition of the messages', parseName)
     .option('-H, --header <name=value>', 'add a header; may be repeated', addPair)
     .action((name: string, queue: string, options: PutOptions) => {
-      const { data, partition, header: headers, missed, skipIfUnfinished } = options;
+      const { data, partition, header: headers, missed, skipIfUnfinished, job } = options;
       const schedule = {
         queue,
         partition,
         headers,
         missed,
         skipIfUnfinished,
+        job,
         ...timingOf(options),
       };
       return withBroker(context, options, async ({ queen, out }) => {
@@ -149,6 +152,7 @@ function addReads(parent: Command, context: CliContext): void {
           ['Name', schedule.name],
           ['Queue', schedule.queue],
           ['Partition', schedule.partition],
+          ['Submits jobs', schedule.job && 'yes'],
           ['When', whenOf(schedule)],
           ['Missed runs', schedule.missed],
           ['Skipped while unfinished', schedule.skipped],

@@ -28,6 +28,7 @@ const SCHEDULE = mapping(
     every: interval,
     missed: oneOf('latest', 'all', 'none'),
     skipIfUnfinished: oneOf(true, false),
+    job: oneOf(true, false),
     headers: texts,
     payload: json,
   },
@@ -47,6 +48,7 @@ const DEFAULTS: Readonly<Record<string, unknown>> = {
   timezone: 'UTC',
   missed: 'latest',
   skipIfUnfinished: false,
+  job: false,
 };
 
 /** Reads a schedule of a file. */
@@ -70,6 +72,7 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
       everyMs: every,
       missed,
       skipIfUnfinished,
+      job,
       headers,
       payload,
     } = await queen.schedules.get(name);
@@ -81,6 +84,7 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
       every,
       missed,
       skipIfUnfinished,
+      job,
       headers,
       payload: stringifyJson(payload),
     } as Definition);

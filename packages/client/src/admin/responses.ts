@@ -1221,6 +1221,8 @@ export interface ScheduleDetail {
   readonly skipIfUnfinished?: boolean;
   /** The runs that `skipIfUnfinished` has skipped. */
   readonly skipped?: number;
+  /** Only when set. */
+  readonly job?: boolean;
   readonly paused: boolean;
   /** Null while paused. */
   readonly nextRunAt: string | null;
@@ -1265,6 +1267,8 @@ export interface ScheduleResult {
   readonly nextRuns: string[];
   /** Of the message that a run appended. */
   readonly transactionId?: string;
+  /** Of the job that a run submitted. */
+  readonly jobId?: string;
   /** Set if other schedulers read the cron expression differently. */
   readonly warning?: string;
 }
@@ -1283,6 +1287,8 @@ export interface ScheduleRow {
   readonly skipIfUnfinished?: boolean;
   /** The runs that `skipIfUnfinished` has skipped. */
   readonly skipped?: number;
+  /** Only when set. */
+  readonly job?: boolean;
   readonly paused: boolean;
   /** Null while paused. */
   readonly nextRunAt: string | null;

@@ -20,6 +20,7 @@ const OPTION_NAMES = [
   'every',
   'missed',
   'skipIfUnfinished',
+  'job',
 ];
 
 /** What a schedule sends, and when: by `cron` or by `every`. */
@@ -33,6 +34,8 @@ export type ScheduleOptions<T = unknown> = {
   readonly missed?: 'latest' | 'all' | 'none' | undefined;
   /** Skips a run while the message of the last one is not settled. */
   readonly skipIfUnfinished?: boolean | undefined;
+  /** Each run submits a job, which has a status and a result, and may have steps. */
+  readonly job?: boolean | undefined;
 } & (
   | {
       /** Five fields, such as `0 9 * * MON-FRI`, or six with seconds in front. */
@@ -75,7 +78,7 @@ export class Schedules {
    */
   async put<T>(name: string, options: ScheduleOptions<T>): Promise<ScheduleResult> {
     knownKeys('schedules.put()', options, OPTION_NAMES);
-    const { partition, cron, timezone, every, missed, skipIfUnfinished } = options;
+    const { partition, cron, timezone, every, missed, skipIfUnfinished, job } = options;
     const fields = JSON.stringify({
       queue: nonEmpty('queue', options.queue),
       partition: partition === undefined ? undefined : identifier('partition', partition),
@@ -85,6 +88,8 @@ export class Schedules {
       everyMs: typeof every === 'string' ? Math.round(durationMs('every', every)) : every,
       missed,
       skipIfUnfinished,
+      // An older broker refuses the field.
+      job: job === false ? undefined : job,
     });
     const body = `${fields.slice(0, -1)},"payload":${encodePayload(options.payload)}}`;
     const result = await this.#http.send<ScheduleResult>({

@@ -161,6 +161,7 @@ function ScheduleFacts({ schedule }: { readonly schedule: ScheduleDetail }): Rea
         Name: <Id>{schedule.name}</Id>,
         Queue: <Text>{schedule.queue}</Text>,
         Partition: <Text>{schedule.partition}</Text>,
+        'Each run': schedule.job && 'Submits a job',
         When: <When schedule={schedule} />,
         'Next runs': schedule.paused ? (
           <NextRun schedule={schedule} />

@@ -26,6 +26,7 @@ import { alignToClock, needsAlignment } from './align.ts';
 import { latestOccurrence, occurrenceAfter, cycleDateMs, waitingFor } from './occurrences.ts';
 import { noteRun, skipsRun } from './overlap.ts';
 import { decodeSchedule, Schedules } from './state.ts';
+import { submitRun } from './submit.ts';
 
 /** A schedule that is later than this has had an outage, and its `missed` policy applies. A failover is shorter. */
 const OUTAGE_MS = 60_000;
@@ -102,14 +103,9 @@ function fire(context: PlanContext, name: string, row: ScheduleRow): SchedulePro
     return waitingFor(progress, nextMs);
   }
   if (skipsRun(context, name, row)) return waitingFor(progress, nextMs);
-  const refusal = appendRun(
-    context,
-    definition,
-    scheduleTxn(name, formatTimestampMs(runMs * 1000)),
-  );
-  if (refusal !== undefined) {
-    return failed(state, progress, refusal.code === 'bad_request' ? 'queue_limit' : refusal.code);
-  }
+  const run = appendRun(context, row, scheduleTxn(name, formatTimestampMs(runMs * 1000)));
+  if ('kind' in run)
+    return failed(state, progress, run.code === 'bad_request' ? 'queue_limit' : run.code);
   noteRun(context, name, row);
   if (runMs > progress.nextMs) fires.missed += 1;
   return { ...waitingFor(progress, nextMs), lastMs: runMs, runCount: progress.runCount + 1 };
@@ -122,12 +118,29 @@ function failed(state: State, progress: ScheduleProgress, lastError: string): Sc
   return { ...progress, dueUs, attempts: progress.attempts + 1, lastError };
 }
 
-/** Appends a schedule's message for the caller, within its quota. Returns what prevented that, if anything did. */
+/** A run that was stored, now or before. */
+interface Run {
+  readonly isDuplicate: boolean;
+  readonly jobId?: string;
+}
+
+/** Appends a schedule's message or submits its job for the caller, within its quota. */
 export function appendRun(
+  context: PlanContext,
+  { definition, submitsJob }: ScheduleRow,
+  transactionId: string,
+): Run | Refused {
+  const run: Run | Refused = (submitsJob ? submitRun : pushRun)(context, definition, transactionId);
+  const { fires } = context.state.feature(Schedules);
+  if (!('kind' in run)) fires[run.isDuplicate ? 'duplicate' : 'appended'] += 1;
+  return run;
+}
+
+function pushRun(
   context: PlanContext,
   definition: ScheduleDefinition,
   transactionId: string,
-): Refused | undefined {
+): Run | Refused {
   const { state, scope } = context;
   const { queue, partition, fingerprint, producerSub = null } = definition;
   const content = joinContent(definition);
@@ -150,7 +163,5 @@ export function appendRun(
   const { statuses, errors } = planAdmittedPush(context, push);
   const error = errors?.get(0);
   if (error !== undefined) return { kind: 'refused', ...error };
-  const { fires } = state.feature(Schedules);
-  fires[statuses[0] === PUSH_STATUS.DUPLICATE ? 'duplicate' : 'appended'] += 1;
-  return undefined;
+  return { isDuplicate: statuses[0] === PUSH_STATUS.DUPLICATE };
 }

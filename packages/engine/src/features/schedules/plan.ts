@@ -74,7 +74,13 @@ function put(
   const keepsTimes = old !== undefined && isSameTiming(old.definition, definition);
   const overlap =
     definition.skipIfUnfinished && (old?.overlap ?? { partition: 0, offset: 0, skipped: 0 });
-  if (keepsTimes && overlap === old.overlap && isSameMessage(old.definition, definition))
+  const { submitsJob } = definition;
+  if (
+    keepsTimes &&
+    overlap === old.overlap &&
+    submitsJob === old.submitsJob &&
+    isSameMessage(old.definition, definition)
+  )
     return outcomeOf('unchanged', old);
   const nowMs = cycleDateMs(state);
   const progress = keepsTimes
@@ -82,7 +88,7 @@ function put(
     : restarted(context, definition, { ...(old?.progress ?? NEVER_RAN), nextMs: nowMs });
   if ('kind' in progress) return progress;
   const createdUs = old?.createdUs ?? state.nowUs;
-  const row = { createdUs, updatedUs: state.nowUs, definition, progress, overlap };
+  const row = { createdUs, updatedUs: state.nowUs, definition, progress, overlap, submitsJob };
   const schedules = state.feature(Schedules);
   const { tenant } = context.scope;
   const growth = featureGrowth(
@@ -118,15 +124,15 @@ function setPaused(
 
 function runNow(context: PlanContext, name: string, row: ScheduleRow): ScheduleOutcome | Refused {
   const transactionId = scheduleTxn(name, `manual-${formatUuid(derivedId(context, name))}`);
-  const refusal = refusePaused(context) ?? appendRun(context, row.definition, transactionId);
-  if (refusal !== undefined) return refusal;
+  const run = refusePaused(context) ?? appendRun(context, row, transactionId);
+  if ('kind' in run) return run;
   noteRun(context, name, row);
   if (context.state.clusterVersion >= SINCE_VERSION.manualRuns) {
     const key = tableKey(context.scope.tenant, name);
     context.emit({ kind: 'scheduleManualRuns', key, manualRuns: (row.manualRuns ?? 0) + 1 });
   }
   context.mention(row.definition.queue, row.definition.partition);
-  return { ...outcomeOf('queued', row), transactionId };
+  return { ...outcomeOf('queued', row), transactionId, jobId: run.jobId };
 }
 
 /** The progress that waits for the first occurrence after now. */

@@ -13,7 +13,7 @@ import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 
-const FLAG = { PAUSED: 1, HAS_PRODUCER: 2, HAS_MANUAL_RUNS: 4 } as const;
+const FLAG = { PAUSED: 1, HAS_PRODUCER: 2, HAS_MANUAL_RUNS: 4, SUBMITS_JOB: 8 } as const;
 
 /**
  * The first time after `afterMs` that a cron expression matches in a zone, in milliseconds since the epoch.
@@ -98,7 +98,8 @@ function encodeSchedule(writer: ByteWriter, row: ScheduleRow): Uint8Array {
   writer.u8(
     (progress.isPaused ? FLAG.PAUSED : 0) |
       (producerSub === undefined ? 0 : FLAG.HAS_PRODUCER) |
-      (manualRuns === undefined ? 0 : FLAG.HAS_MANUAL_RUNS),
+      (manualRuns === undefined ? 0 : FLAG.HAS_MANUAL_RUNS) |
+      (row.submitsJob ? FLAG.SUBMITS_JOB : 0),
   );
   writer.varint(progress.attempts);
   writer.string(progress.lastError);
@@ -157,6 +158,7 @@ export function decodeSchedule({ value }: Row): ScheduleRow {
       payload: reader.raw(reader.varint()),
     },
     ...((flags & FLAG.HAS_MANUAL_RUNS) !== 0 && { manualRuns: reader.varint() }),
+    ...((flags & FLAG.SUBMITS_JOB) !== 0 && { submitsJob: true }),
     ...(reader.remaining > 0 && {
       overlap: { partition: reader.varint(), offset: reader.varint(), skipped: reader.varint() },
     }),

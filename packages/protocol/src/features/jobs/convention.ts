@@ -40,6 +40,9 @@ export const JOB_LIMITS = {
   perPop: 2000,
 } as const;
 
+/** How long a record lasts after its job's end, unless its submit says otherwise. */
+export const JOB_LIFETIMES = { ttlSeconds: 7 * 86_400, keepSeconds: 86_400 } as const;
+
 /** What a worker says about its job. `result` and `progress` are JSON. */
 export interface JobReport {
   /** One beyond `resultBytes` stays in UTF-8, outside the JavaScript heap. It points into its request. */

@@ -24,7 +24,7 @@ import { KV_LIMITS } from '../kv/feature.ts';
 import { priorityOf } from '../pools/priority.ts';
 import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';
-import { JOB_LIMITS, isJobId } from './convention.ts';
+import { JOB_LIFETIMES, JOB_LIMITS, isJobId } from './convention.ts';
 import type { JobItem, JobStep, JobsCommand } from './feature.ts';
 
 const BODY = new FieldNames(['jobs']);
@@ -50,7 +50,6 @@ const FIELDS = new FieldNames([
 type Name = (typeof FIELDS.names)[number];
 type Sent = SentObject<Name>;
 
-const DAY_SECONDS = 86_400;
 const NO_HEADERS = new Uint8Array(0);
 const ID_FORM = '1 to 64 letters, digits, "_" and "-"';
 
@@ -185,8 +184,8 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     priority: priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined),
     dependsOn,
     ...missingDependencyIn(sent),
-    ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? 7 * DAY_SECONDS,
-    keepSeconds: secondsIn(sent, 'keepSeconds') ?? DAY_SECONDS,
+    ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? JOB_LIFETIMES.ttlSeconds,
+    keepSeconds: secondsIn(sent, 'keepSeconds') ?? JOB_LIFETIMES.keepSeconds,
     headers: headersIn(sent, context, dependsOn.length),
     payload,
     sealing: SEALING.NONE,

@@ -67,6 +67,7 @@ const SCHEDULE_PUT = storedRecord(
     progress: PROGRESS,
   },
   { overlap: OVERLAP },
+  { submitsJob: field.boolean },
 );
 
 const SCHEDULE_PROGRESS = storedRecord('scheduleProgress', {
@@ -112,7 +113,10 @@ export interface PutScheduleCommand {
   readonly op: 'put';
   /** Not empty, and without NUL. */
   readonly name: string;
-  readonly definition: ScheduleDefinition & { readonly skipIfUnfinished?: true };
+  readonly definition: ScheduleDefinition & {
+    readonly skipIfUnfinished?: true;
+    readonly submitsJob?: true;
+  };
   readonly sealing: Sealing;
 }
 
@@ -125,23 +129,29 @@ export interface ScheduleActionCommand {
 
 export type ScheduleCommand = PutScheduleCommand | ScheduleActionCommand;
 
-const SCHEDULE_OUTCOME = storedRecord('schedule', {
-  status: field.oneOf('created', 'updated', 'unchanged', 'deleted', 'queued', 'absent'),
-  /** Absent once the schedule is gone or paused. */
-  next: field.optional(field.struct({ ...TIMING, nextMs: field.uint })),
-  /** Of the message that `run` appended. */
-  transactionId: field.optional(field.text),
-});
+const SCHEDULE_OUTCOME = storedRecord(
+  'schedule',
+  {
+    status: field.oneOf('created', 'updated', 'unchanged', 'deleted', 'queued', 'absent'),
+    /** Absent once the schedule is gone or paused. */
+    next: field.optional(field.struct({ ...TIMING, nextMs: field.uint })),
+    /** Of the message that `run` appended. */
+    transactionId: field.optional(field.text),
+  },
+  { jobId: field.text },
+);
 
 const SCHEDULE_COMMAND: FeatureCommandTraits<ScheduleCommand, RecordOf<typeof SCHEDULE_OUTCOME>> = {
   kind: 'schedule',
   outcome: SCHEDULE_OUTCOME,
   // An operator must be able to stop a schedule while pushes fill the `store` queue.
   priority: 'settle',
-  clusterVersion: (command) =>
-    command.op === 'put' && command.definition.skipIfUnfinished
-      ? SINCE_VERSION.scheduleSkips
-      : SINCE_VERSION.schedules,
+  clusterVersion(command) {
+    if (command.op !== 'put') return SINCE_VERSION.schedules;
+    const { submitsJob, skipIfUnfinished } = command.definition;
+    if (submitsJob) return SINCE_VERSION.pipelines;
+    return skipIfUnfinished ? SINCE_VERSION.scheduleSkips : SINCE_VERSION.schedules;
+  },
   growsDisk: ({ op }) => op === 'put' || op === 'run',
   // The planner checks the queue of a stored schedule.
   namedQueues: (command) => (command.op === 'put' ? [command.definition.queue] : []),

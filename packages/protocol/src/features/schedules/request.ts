@@ -40,6 +40,7 @@ const FIELDS = new FieldNames([
   'everyMs',
   'missed',
   'skipIfUnfinished',
+  'job',
   ...OTHER_ZONE_FIELDS,
 ]);
 
@@ -64,7 +65,8 @@ export function parseSchedule(
     ...readDestination(sent, context.tenant),
     ...readTiming(sent),
     missed: readMissed(sent),
-    ...(readSkip(sent) && { skipIfUnfinished: true }),
+    ...(readFlag(sent, 'skipIfUnfinished') && { skipIfUnfinished: true }),
+    ...(readFlag(sent, 'job') && { submitsJob: true }),
     headers: readHeaders(sent, context.headerLimits),
     payload: readPayload(sent),
     fingerprint: NO_BYTES,
@@ -112,11 +114,11 @@ function readTiming(sent: Body): ScheduleTiming {
   );
 }
 
-function readSkip(sent: Body): boolean {
-  const raw = sent.get('skipIfUnfinished') ?? false;
+function readFlag(sent: Body, name: 'skipIfUnfinished' | 'job'): boolean {
+  const raw = sent.get(name) ?? false;
   const value = readBoolean(raw);
   if (value !== undefined) return value;
-  throw badRequest(`skipIfUnfinished must be true or false, not ${shown(raw)}`);
+  throw badRequest(`${name} must be true or false, not ${shown(raw)}`);
 }
 
 function readMissed(sent: Body): ScheduleDefinition['missed'] {

@@ -100,6 +100,7 @@ function rowOf(schedule: ScheduleView, calendar: Calendar): object {
     everyMs: definition.everyMs || null,
     missed: definition.missed,
     ...(schedule.overlap && { skipIfUnfinished: true, skipped: schedule.overlap.skipped }),
+    job: schedule.submitsJob,
     paused: progress.isPaused,
     nextRunAt: progress.isPaused ? null : formatTimestampMs(progress.nextMs * 1000),
     lastRunAt: progress.runCount === 0 ? null : formatTimestampMs(progress.lastMs * 1000),

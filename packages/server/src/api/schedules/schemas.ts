@@ -38,6 +38,10 @@ export const ScheduleBody = z.object({
     .boolean()
     .nullish()
     .describe('Skip a run while the message of the last one is not settled. Default false.'),
+  job: z
+    .boolean()
+    .nullish()
+    .describe('Each run submits a job, not a plain message. Default false.'),
 });
 
 /** What a write did. */
@@ -47,6 +51,7 @@ export const ScheduleResult = z
     status: z.enum(['created', 'updated', 'unchanged', 'deleted', 'absent', 'queued']),
     nextRuns: NextRuns,
     transactionId: z.string().optional().describe('Of the message that a run appended.'),
+    jobId: z.string().optional().describe('Of the job that a run submitted.'),
     warning: Warning,
   })
   .describe('The result of a change to a schedule.');
@@ -62,6 +67,7 @@ const ScheduleRow = z
     missed: Missed,
     skipIfUnfinished: z.boolean().optional().describe('Only when set.'),
     skipped: Count.optional().describe('The runs that `skipIfUnfinished` has skipped.'),
+    job: z.boolean().optional().describe('Only when set.'),
     paused: z.boolean(),
     nextRunAt: Milliseconds.nullable().describe('Null while paused.'),
     lastRunAt: Milliseconds.nullable().describe('The last occurrence that fired.'),

@@ -63,7 +63,7 @@ export function actionHandler(edge: Edge, op: Exclude<ScheduleCommand['op'], 'pu
 
 function respond(
   name: string,
-  { status, next, transactionId }: OutcomeFor<'schedule'>,
+  { status, next, transactionId, jobId }: OutcomeFor<'schedule'>,
   warning?: string,
 ): Response {
   return json({
@@ -71,6 +71,7 @@ function respond(
     status,
     nextRuns: next === undefined ? [] : runsFrom(next),
     transactionId,
+    jobId,
     warning,
   });
 }

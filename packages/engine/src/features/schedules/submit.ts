@@ -1,0 +1,51 @@
+// The run of a schedule that submits a job.
+
+import { SEALING } from '@queen-ts/protocol';
+import type { Refused } from '@queen-ts/protocol';
+import { JOB_LIFETIMES, jobTransactionId, mintedJobId } from '@queen-ts/protocol/internal';
+import type { ScheduleDefinition } from '@queen-ts/protocol/internal';
+import { derivedId } from '../../messaging/push/single-push.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import { LEADER_LACKS_KEY, sealAgain } from '../jobs/records/secrets.ts';
+import { planJobs } from '../jobs/submit/admit.ts';
+
+/** The transaction id of the run makes a repeat return the same job. */
+export function submitRun(
+  context: PlanContext,
+  definition: ScheduleDefinition,
+  transactionId: string,
+): { readonly isDuplicate: boolean; readonly jobId: string } | Refused {
+  const { queue, partition, headers, producerSub = null } = definition;
+  const idBase = derivedId(context, transactionId);
+  const id = mintedJobId(idBase, 0);
+  const isEncrypted = definition.fingerprint.length > 0;
+  // The stored payload is bound to the transaction ids of the schedule, and a job's message has another.
+  const payload = isEncrypted
+    ? sealAgain(
+        context.state,
+        { tenant: context.scope.tenant, queue, partition },
+        { id, transactionId, payload: definition.payload, isEncrypted, isMinted: false },
+        jobTransactionId(id, undefined),
+      )
+    : definition.payload;
+  if (payload === undefined) return LEADER_LACKS_KEY;
+  const item = {
+    ...JOB_LIFETIMES,
+    id,
+    queue,
+    partition,
+    headers,
+    payload,
+    transactionId,
+    group: undefined,
+    key: undefined,
+    delayUs: 0,
+    dependsOn: [],
+    sealing: isEncrypted ? SEALING.SEALED : SEALING.WAIVED,
+  };
+  const outcome = planJobs(context, { kind: 'jobs', items: [item], idBase, producerSub });
+  if (outcome.kind === 'refused') return outcome;
+  const [[found], [refused]] = [outcome.found, outcome.refused];
+  if (refused === undefined) return { isDuplicate: found !== undefined, jobId: found?.id ?? id };
+  return { kind: 'refused', code: refused.code as Refused['code'], message: refused.error };
+}

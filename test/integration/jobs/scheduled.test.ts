@@ -1,0 +1,74 @@
+// Schedules that submit jobs.
+
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { expect, it, vi } from 'vitest';
+import { start } from './over-http.ts';
+
+const EVERY = {
+  queue: 'q',
+  everyMs: 10_000,
+  payload: { secret: 1 },
+  headers: { h: 'v' },
+  job: true,
+};
+
+it.each([false, true])('each run is a job (encrypted: %s)', async (encryptionEnabled) => {
+  const s = await start({ encryptionEnabled }, 'ordered', {
+    QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32),
+  });
+  const { schedules } = s.broker.client;
+  const put = async (job) => (await s.send('PUT', '/schedules/s', { ...EVERY, job })).text;
+  expect(await put('often')).toContain('job must be true or false');
+  expect(await put(false)).toContain('"created"');
+  expect(await put(true)).toContain('"updated"');
+  expect(await put(true)).toContain('"unchanged"');
+  expect(await schedules.get('s')).toMatchObject({ job: true, encrypted: encryptionEnabled });
+  await s.clock.advance(10_000);
+  const { jobId } = await schedules.run('s');
+  const messages = await s.pop();
+  const message = { data: EVERY.payload, headers: EVERY.headers };
+  expect(messages).toMatchObject([
+    { ...message, jobId: expect.any(String) },
+    { ...message, jobId },
+  ]);
+  await s.ack(messages[1], { result: 7 });
+  expect(await s.broker.client.job(jobId!).result()).toBe(7);
+});
+
+it('skips its runs while the last pipeline waits for its children', async () => {
+  const s = await start();
+  const { schedules } = s.broker.client;
+  await schedules.put('s', {
+    queue: 'q',
+    every: '10s',
+    payload: 1,
+    job: true,
+    skipIfUnfinished: true,
+  });
+  await s.clock.advance(10_000);
+  const [{ jobId, leaseId }] = await s.pop();
+  await s.post(`/jobs/${jobId}/children`, { leaseId, children: [{ queue: 'c', payload: 1 }] });
+  await s.clock.advance(10_000);
+  expect(await schedules.get('s')).toMatchObject({ runs: 1, skipped: 1 });
+  await s.ack((await s.pop('', 'c'))[0], { result: 1 });
+  await s.ack(await vi.waitUntil(async () => (await s.pop())[0]), { result: 2 });
+  await s.clock.advance(10_000);
+  expect(await schedules.get('s')).toMatchObject({ runs: 2, skipped: 1 });
+});
+
+it('keeps a refused run for later', async () => {
+  const s = await start();
+  const { schedules } = s.broker.client;
+  await s.send('PUT', '/schedules/s', EVERY);
+  await s.post('/resources/quota', { kind: 'kv', tenant: DEFAULT_TENANT, maxRows: 1 });
+  await s.clock.advance(20_000);
+  expect(await schedules.get('s')).toMatchObject({ runs: 1, lastError: 'quota_exceeded' });
+  await s.post('/resources/quota', { kind: 'kv', tenant: DEFAULT_TENANT, maxRows: 10 });
+  await s.clock.advance(9000);
+  expect(await schedules.get('s')).toMatchObject({ runs: 2, lastError: null });
+});
+
+it('is refused before cluster version 7', async () => {
+  const s = await start({}, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 });
+  expect(await s.send('PUT', '/schedules/s', EVERY)).toMatchObject({ code: 'cluster_version' });
+});
