@@ -1,5 +1,5 @@
 // What jobs cost: their rate beside BullMQ's with both brokers syncing every write, their time on the core thread
-// beside a plain message's, the time to a result, waiting calls, and the memory of records.
+// beside a plain message's, the time to a result, waiting calls, the memory of records, and pipelines.
 // One process holds the callers and the worker.
 
 import { join } from 'node:path';
@@ -25,6 +25,9 @@ const CORE = 'core thread for each (µs)';
 const LATENCY = 'return to result ÷ push, p50';
 const FILLING = 'x'.repeat(230);
 
+/** The children of one pipeline. */
+const CHILDREN = 100;
+
 /** Both brokers keep a result for this long, so that neither fills its memory. */
 const KEEP_SECONDS = 30;
 
@@ -41,25 +44,46 @@ type Start = (stage: Stage, concurrency: number) => Promise<Call>;
 export const benchmark = defineBenchmark({
   what: 'jobs with stored results beside BullMQ, their latency, waits and memory',
   options: {
-    only: someOf(['plain', 'queen', 'bullmq', 'latency', 'waits', 'memory']),
+    only: someOf([
+      'plain',
+      'queen',
+      'batched',
+      'bullmq',
+      'pipeline',
+      'latency',
+      'waits',
+      'parents',
+      'memory',
+    ]),
     callers: whole(1000, 'jobs that are open at once'),
     concurrency: whole(100, 'handlers of the worker'),
     seconds: whole(5, 'length of each measurement'),
     waits: whole(10_000, 'calls of result() that wait'),
+    parents: whole(100_000, 'parents that wait for a child'),
     records: whole(200_000, 'records whose memory is measured'),
   },
-  quick: '--seconds=1 --callers=200 --waits=100 --records=1000',
-  measure: async (run, { only, callers, concurrency, seconds, warmupSeconds, waits, records }) => {
-    const rate = async (stage: Stage, start: Start, name = RATE): Promise<Values> => {
+  quick: '--seconds=1 --callers=200 --waits=100 --parents=100 --records=1000',
+  measure: async (
+    run,
+    { only, callers, concurrency, seconds, warmupSeconds, waits, parents, records },
+  ) => {
+    const rate = async (
+      stage: Stage,
+      start: Start,
+      name = RATE,
+      jobsPerCall = 1,
+    ): Promise<Values> => {
       const call = await start(stage, concurrency);
-      if (warmupSeconds > 0) await load(call, callers, warmupSeconds);
+      const open = Math.ceil(callers / jobsPerCall);
+      if (warmupSeconds > 0) await load(call, open, warmupSeconds);
       const pid = stage.nodes[0]?.pid;
       const coreUs = (): number => (pid === undefined ? NaN : threadUse(pid)['core']! * 1e6);
       const startUs = coreUs();
-      const { latenciesMs, elapsedMs } = await load(call, callers, seconds);
+      const { latenciesMs, elapsedMs } = await load(call, open, seconds);
+      const count = latenciesMs.length * jobsPerCall;
       return {
-        [name]: (latenciesMs.length * 1000) / elapsedMs,
-        ...(pid !== undefined && { [CORE]: (coreUs() - startUs) / latenciesMs.length }),
+        [name]: (count * 1000) / elapsedMs,
+        ...(pid !== undefined && { [CORE]: (coreUs() - startUs) / count }),
         ...(name === RATE && {
           'submit to result p50 (ms)': percentile(latenciesMs, 50),
           'submit to result p99 (ms)': percentile(latenciesMs, 99),
@@ -69,6 +93,11 @@ export const benchmark = defineBenchmark({
     const parts: Record<(typeof only)[number], Measure> = {
       plain: (stage) => rate(stage, startPlain, 'messages (1/s)'),
       queen: (stage) => rate(stage, startQueen),
+      batched: (stage) => rate(stage, (it, n) => startQueen(it, n, callers)),
+      pipeline: async (stage) =>
+        stage.isOwnBuild ? rate(stage, startPipeline, RATE, CHILDREN) : undefined,
+      parents: async (stage) =>
+        stage.isOwnBuild ? waitingParents(stage, parents, seconds) : undefined,
       bullmq: async (stage) =>
         stage.isOwnBuild ? rate(stage, startBullMq).catch(unlessNotInstalled) : undefined,
       latency: (stage) => latency(stage, seconds),
@@ -83,6 +112,8 @@ export const benchmark = defineBenchmark({
     };
     await run.fresh(Object.fromEntries(only.map((key) => [key, parts[key]])));
     run.ratio(RATE, ['queen', 'bullmq'], atLeast(2));
+    run.ratio(RATE, ['batched', 'bullmq']);
+    run.ratio(RATE, ['pipeline', 'queen'], atLeast(0.8));
     run.ratio(CORE, ['queen', 'plain'], atMost(1.8));
     run.targetAgainst('plain', CORE, atMost(0.8));
     run.targetAgainst('latency', LATENCY, atMost(1));
@@ -172,13 +203,59 @@ async function connect(
   return { queen, queue };
 }
 
-async function startQueen(stage: Stage, concurrency: number): Promise<Call> {
+/** @param batch makes the worker pop that many jobs at once, and not one for each free handler. */
+async function startQueen(stage: Stage, concurrency: number, batch?: number): Promise<Call> {
   const { queue } = await connect(stage, await stage.node());
-  void queue()
+  void (batch === undefined ? queue() : queue().batch(batch))
     .concurrency(concurrency)
     .each()
     .consume(({ data }) => data.n + 1);
   return async (data) => (await queue().submit(data, { keep: `${KEEP_SECONDS}s` })).result();
+}
+
+/** The children are the jobs of {@link startQueen}. Their parents are in an ordered queue, each in a partition of its own. */
+async function startPipeline(stage: Stage, concurrency: number): Promise<Call> {
+  const { queen, queue } = await connect(stage, await stage.node());
+  const keep = `${KEEP_SECONDS}s`;
+  const parents = (): Sdk.QueueBuilder<Data> => queen.queue<Data>('parents');
+  void queue()
+    .concurrency(concurrency)
+    .each()
+    .consume(({ data }) => data.n + 1);
+  void parents()
+    .concurrency(concurrency)
+    .each()
+    .consume(({ data }, { step, results, waitFor }) => {
+      if (step > 0) return results.length === CHILDREN && new Set(results).size === 1 && results[0];
+      const child = { queue: 'jobs', group: 'workers', payload: data, keep };
+      return waitFor(Array.from({ length: CHILDREN }, () => child));
+    });
+  return async (data) => (await parents().submit(data, { partition: data.n, keep })).result();
+}
+
+/** Two nodes hold as many jobs, and are measured at the same time. On the first, half of them are parents that wait. */
+async function waitingParents(stage: Stage, count: number, seconds: number): Promise<Values> {
+  const nodes = [await stage.node(), await stage.node()];
+  for (const [i, node] of nodes.entries()) {
+    const { queen } = await connect(stage, node);
+    const queue = (): Sdk.QueueBuilder => queen.queue('parents');
+    let left = count * (i + 1);
+    await inParallel(1000, async () => {
+      while (left > 0) await queue().submit(1, { partition: left-- % count });
+    });
+    if (i > 0) continue;
+    const worker = queue()
+      .concurrency(100)
+      .each()
+      .consume((_, { waitFor }) => waitFor([{ queue: 'unread', payload: 1 }]));
+    while ((await queen.countJobs({ queue: 'unread' })).waiting < count) await delay(100);
+    await worker.close();
+  }
+  await delay(seconds * 1000);
+  const meters = nodes.map((node) => cpuMeter([node]));
+  await delay(seconds * 1000);
+  const [busy, idle] = meters.map((cpuUs) => cpuUs() / (seconds * 1e4));
+  return { 'CPU of an idle node (%)': idle!, 'CPU above that (%)': [busy! - idle!, atMost(1)] };
 }
 
 /** A plain message in place of the job. The handler gives the result to the caller within the process. */
