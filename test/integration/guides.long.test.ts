@@ -1,4 +1,4 @@
-// Runs the examples of the README, the guides and the reference, and compares the output that they show.
+// Runs the examples of the README, the tutorial, the guides and the reference, and compares the output that they show.
 
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ import {
 const ROOT = join(import.meta.dirname, '..', '..');
 /** The blocks of these pages are fragments, which do not run by themselves. */
 const FRAGMENTS = 'docs/reference/{binary-forms,cli,errors,input,sdk,wire-contract}.md';
-const PAGES = globSync(['README.md', 'docs/{guides,reference}/**/*.md'], {
+const PAGES = globSync(['README.md', 'docs/tutorial.md', 'docs/{guides,reference}/**/*.md'], {
   cwd: ROOT,
   exclude: [FRAGMENTS],
 })

@@ -67,11 +67,13 @@ it("hello is the README's program, which the test of the guides runs", () => {
 });
 
 it('has a test and a command in the README for every example', () => {
-  // The chat has a test file of its own.
+  // The chat and the document service have test files of their own.
   const names = [
     'hello',
     'chat/main',
     'chat/worker',
+    'documents/main',
+    'documents/worker',
     ...Object.keys({ ...OUTPUTS, ...TEST_COUNTS }),
   ];
   const files = readdirSync(join(ROOT, 'examples')).filter((file) => file !== 'README.md');
