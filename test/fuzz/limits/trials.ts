@@ -58,6 +58,7 @@ const PARAMETERS: Readonly<Record<string, (scene: Scene) => string | undefined>>
     () => undefined,
   ),
   jobId: jobIdOf,
+  parent: jobIdOf,
   // A search takes either this or a transaction id.
   text: () => undefined,
   // A filter conflicts with the scene's plain group and with labels. `where.test.ts` has its limits.

@@ -92,3 +92,18 @@ it('takes a client token from the URL, for the jobs of its grants, while its key
   await page.ends();
   expect((await watch(s, `a/watch?access_token=${token}`)).seen.status).toBe(401);
 });
+
+it('ends when its JWT expires', async () => {
+  const headers = { authorization: `Bearer ${await sign({ role: 'admin' })}` };
+  const s = await start({}, 'ordered', JWT_ENV, headers);
+  await s.submit('a');
+  const exp = Math.floor(Date.now() / 1000) + 100;
+  const page = await watch(s, 'a/watch', {
+    authorization: `Bearer ${await sign({ role: 'read-only', exp })}`,
+  });
+  await page.shows({ id: 'a' });
+  await s.clock.advance(60_000);
+  expect(page.seen.isOver).toBe(false);
+  await s.clock.advance(120_000);
+  await page.ends();
+});

@@ -42,6 +42,7 @@ const CONSUMING = [
   'schedule',
   'fireTimer',
   'changeJob',
+  'retryJob',
   'kv',
   'kvRead',
   'locks',
