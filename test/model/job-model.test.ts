@@ -104,7 +104,9 @@ class Run {
       .slice(-4)
       .filter((it) => !it.isElsewhere && this.#dice.chance(0.15));
     const key = this.#dice.chance(0.3) ? 'k' : undefined;
-    const item = { ...AT, id, key, payload: id, dependsOn: needs.map((it) => it.id) };
+    const isOrphan = this.#dice.chance(0.05);
+    const dependsOn = [...needs.map((it) => it.id), ...(isOrphan ? ['unknown'] : [])];
+    const item = { ...AT, id, key, payload: id, dependsOn, missingDependency: 'fail' };
     // The callers of one partition share their keys.
     const access = this.#dice.chance(0.3) ? confinedTo('Default') : undefined;
     this.#plan({ ...jobsCommand([item], this.#driver.mintId()), access });
@@ -112,7 +114,7 @@ class Run {
       this.#jobs.set(id, {
         id,
         key,
-        state: 'waiting',
+        state: isOrphan ? 'failed' : 'waiting',
         attempts: 0,
         needs,
         dependsOn: needs,

@@ -40,7 +40,7 @@ export function featuresOf(seed: number, { commandBytesMax }: EngineLimits): Fea
     routes: seed % 16 === 5,
     mixed: seed % 13 < 5,
     pool: [0, 14, 28].includes(seed % 39),
-    pipelines: [2, 14, 17, 29].includes(seed % 39),
+    pipelines: [29, 40, 41, 53, 54, 56].includes(seed % 78),
     kv: seed % 4 === 3,
     stream: seed % 8 === 5,
     entityLoad: seed % 3 === 1,

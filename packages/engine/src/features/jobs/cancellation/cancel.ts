@@ -1,6 +1,5 @@
 // The one way in which a job becomes cancelled. The other files of this folder keep its message from its groups.
 
-import { EFFECT, EXIT } from '@queen-ts/protocol';
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
@@ -8,6 +7,7 @@ import { groupsAt } from '../places.ts';
 import type { Job } from '../records/record.ts';
 import { changedJob, storeJob } from '../records/write.ts';
 import { isInLease } from '../sweep.ts';
+import { settleCancelled } from './cancelled.ts';
 import { unblockGroup, withholdJob } from './unblock.ts';
 
 /** Cancels an open job, together with the other changes of its record. */
@@ -31,7 +31,7 @@ export function endLeases(context: PlanContext, job: Job): void {
 
 function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): void {
   const { state } = context;
-  const { cursors, handouts, partitions } = state;
+  const { cursors, handouts } = state;
   const cursorRow = cursors.find(at.row, at.group.number);
   if (cursorRow === 0) return;
   // A later lease only spans the job's offset. A conflated lease may start a microsecond after its delivery.
@@ -39,16 +39,7 @@ function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): 
     isInLease(state, cursorRow, offset) &&
     cursors.deliveries.leasedUs.get(cursorRow) <= job.startedUs + 1;
   if (holdsJob) context.emit(released(readCursor(state, cursorRow)));
-  else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0) {
-    const [partition, group] = [partitions.number.get(at.row), at.group.number];
-    context.emit({
-      kind: EFFECT.HANDOUT_SETTLE,
-      partition,
-      group,
-      offset,
-      count: 1,
-      exit: EXIT.ACKED,
-    });
-  }
+  else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0)
+    settleCancelled(context, at, offset);
   unblockGroup(context, at, offset);
 }

@@ -70,20 +70,23 @@ export function passCancelled(context: PlanContext, at: GroupAt, offset: number)
   while (count < countMax && isCancelledAt(state, at, offset + count)) count += 1;
   chargeWork(state, count * WORK.ROW);
   if (cursorRow === 0) context.emit(newCursor(partition, group, offset + count));
-  else if (at.group.isPopMode)
-    context.emit({
-      kind: EFFECT.HANDOUT_SETTLE,
-      partition,
-      group,
-      offset,
-      count,
-      exit: EXIT.ACKED,
-    });
+  else if (at.group.isPopMode) settleCancelled(context, at, offset, count);
   else {
     const delayed = delayedOffsetOf(state, at, cursorRow);
     context.emit(passedTo(readCursor(state, cursorRow), offset + count, delayed));
   }
   return count;
+}
+
+/** Settles cancelled jobs as pop mode does, whether or not they are handed out. */
+export function settleCancelled(
+  context: PlanContext,
+  at: GroupAt,
+  offset: number,
+  count = 1,
+): void {
+  const [partition, group] = [context.state.partitions.number.get(at.row), at.group.number];
+  context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count, exit: EXIT.ACKED });
 }
 
 /**

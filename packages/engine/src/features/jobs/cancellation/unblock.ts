@@ -2,7 +2,6 @@
 // message, or the cause of a backoff.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { EFFECT, EXIT } from '@queen-ts/protocol';
 import { passReserved } from '../../../messaging/dead-letters/pass-reserved.ts';
 import { endFailurePause, isPausedFor } from '../../../messaging/flow-control/failure-pauses.ts';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
@@ -14,7 +13,7 @@ import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { hasCancelledIn } from '../../../state/totals/partition-tally.ts';
-import { isCancelledAt, passCancelled } from './cancelled.ts';
+import { isCancelledAt, passCancelled, settleCancelled } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
 import { groupsAt, retainedRow } from '../places.ts';
 import { isProvisional, markProvisional } from './provisional-cursors.ts';
@@ -63,18 +62,10 @@ function settleInherited(
   cursorRow: number,
   offset: number,
 ): void {
-  const { partition, group, leaseToExclusive } = readCursor(context.state, cursorRow);
+  const { leaseToExclusive } = readCursor(context.state, cursorRow);
   if (offset < leaseToExclusive)
     unblockLater(context, at, offset, context.state.nowUs + RECHECK_US);
-  else
-    context.emit({
-      kind: EFFECT.HANDOUT_SETTLE,
-      partition,
-      group,
-      offset,
-      count: 1,
-      exit: EXIT.ACKED,
-    });
+  else settleCancelled(context, at, offset);
 }
 
 /** The end of the live lease that keeps a group from passing a message, or 0. */
