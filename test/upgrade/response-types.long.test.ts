@@ -44,8 +44,10 @@ it.each(BUILT_RELEASES.filter((it) => clusterVersionOf(it) > 1))(
     const entry = (root: string, file: string) =>
       JSON.stringify(join(root, 'packages/client', file));
     const readType = (name: string) => {
-      if (clusterVersionOf(commit) < 3 && WITH_REASON.includes(name))
-        return `Without<New.${name}, 'rate_limit' | 'inflight_limit'>`;
+      // Only a program that uses pipelines can get `children`.
+      const limits = clusterVersionOf(commit) < 3 ? " | 'rate_limit' | 'inflight_limit'" : '';
+      if (clusterVersionOf(commit) < 7 && WITH_REASON.includes(name))
+        return `Without<New.${name}, 'children'${limits}>`;
       return clusterVersionOf(commit) === 5 && WITH_PRESET.includes(name)
         ? `Without<New.${name}, 'live'>`
         : `New.${name}`;
