@@ -1,6 +1,6 @@
 // Jobs while the state budget, a share or a quota is full, or the tenant is suspended.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { signedToken } from '../../support/signed-token.ts';
 import { callsOf, start } from './over-http.ts';
 
@@ -61,6 +61,39 @@ const blocked = (queue: string, length: number) => ({
   queue,
   payload: text(length),
   dependsOn: ['open'],
+});
+
+test.each([
+  ['the tenant is suspended', { enabled: false }],
+  ['its bytes are used up', { maxBytes: 1 }],
+  ['its rows are used up', { kind: 'kv', maxRows: 1 }],
+  ['the budget is full', undefined],
+])('a pipeline keeps its retries while %s, and goes on afterwards', async (_, quota) => {
+  const node = await small('acme');
+  await node.post('/configure', { queue: 'q', options: { retryLimit: 0 } });
+  await node.submit('p');
+  const setQuota = (fields) =>
+    node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
+  if (quota) await setQuota(quota);
+  else await fill(node, () => ({ queue: 'backlog' }), 100);
+  const children = Array.from({ length: quota ? 1 : 500 }, () => ({ queue: 'q2', payload: 1 }));
+  void node.queen
+    .queue('q')
+    .group('g')
+    .each()
+    .consume((_, { waitFor }) => waitFor(children));
+  await vi.waitUntil(async () => (await node.job('p')).error);
+  expect(await node.job('p')).toMatchObject({
+    state: 'waiting',
+    error: expect.stringContaining('children were not stored'),
+  });
+  if (quota) await setQuota({ kind: quota.kind });
+  else {
+    await node.send('DELETE', '/resources/queues/backlog');
+    await node.clock.advance(1000);
+    await node.send('DELETE', '/jobs?queue=backlog');
+  }
+  await vi.waitUntil(async () => (await node.clock.advance(10_000), (await node.job('p')).step));
 });
 
 describe.each([undefined, 'acme'])('in the tenant %s', (tenant) => {

@@ -36,6 +36,15 @@ const FRESH_MS = 250;
 
 const RETRY_MS = 1000;
 
+/** These refusals of children last until there is room or an operator acts, and each attempt repeats the step. */
+const NO_ROOM = new Set([
+  'state_full',
+  'quota_exceeded',
+  'storage_quota_exceeded',
+  'feature_gated',
+]);
+const NO_ROOM_RETRY_MS = 10_000;
+
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
 export const CANCELLED = Symbol('cancelled');
 
@@ -366,6 +375,7 @@ export class Attempt {
       if (!(cause instanceof QueenError)) throw cause;
       const text = "the job's children were not stored";
       if (cause.retryable || !cause.outcomeKnown) this.#retryLater(text, cause);
+      if (NO_ROOM.has(cause.code)) this.#retryLater(text, cause, NO_ROOM_RETRY_MS);
       const isFinal = [400, 404, 413].includes(cause.status ?? 0);
       throw new (isFinal ? NonRetryableError : Error)(text, { cause });
     }
@@ -401,9 +411,9 @@ export class Attempt {
   }
 
   /** An outage must not use up the retries of a job. */
-  #retryLater(text: string, cause: unknown): never {
+  #retryLater(text: string, cause: unknown, delayMs = RETRY_MS): never {
     this.#log('error', text, cause);
-    throw new RetryLaterError(RETRY_MS, text, { cause });
+    throw new RetryLaterError(delayMs, text, { cause });
   }
 
   #log(level: 'warn' | 'error', text: string, cause: unknown): void {
