@@ -274,6 +274,8 @@ class Run {
       Object.assign(job, { hasFailedChild: false, blockers: job.needs });
     const hasFailure = !job.isTolerant && job.blockers.some(hasFailed);
     job.blockers = job.blockers.filter(isOpen);
+    if (job.waits && job.isTolerant && job.blockers.length === 0)
+      job.blockers = job.needs.filter(isOpen);
     job.hasFailedChild ||= job.waits && hasFailure;
     if (job.hasFailedChild ? job.isReached : hasFailure) this.#end(job, 'failed');
     else if (job.blockers.length > 0 || job.hasFailedChild) return false;

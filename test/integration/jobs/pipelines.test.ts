@@ -136,6 +136,20 @@ describe.each(['ordered', 'pop'])('a pipeline in %s mode', (mode) => {
     });
   });
 
+  it('also waits for a failed child that is retried before its siblings end', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a'), child('b')], { onFailure: 'continue' });
+    await s.finish({ a: 'dlq' });
+    await s.post('/jobs/a/retry');
+    await s.finish({ b: 2 });
+    await s.clock.advance(60_000);
+    expect(await s.pop()).toEqual([]);
+    await s.finish({ a: 1 });
+    await s.next();
+    expect(await s.get('/jobs/p/results')).toMatchObject({ results: [1, 2], errors: [null, null] });
+  });
+
   it('is repaired from a failed grandchild', async () => {
     const s = await scene(mode);
     await s.submit('p');
@@ -293,4 +307,46 @@ it('runs children behind their parents in pop mode, whatever the caps are', asyn
   expect(forced.text).toContain('wait for their children');
   for (let i = 0; i < 40; i += 1) await s.ack(await s.next(), { result: i });
   expect((await s.get('/jobs/counts')).counts.completed).toBe(40);
+});
+
+it('passes on the priority that a follow-up has got last', async () => {
+  const s = await scene('ordered');
+  await s.pop('batch=1', 'c');
+  const followUp = { key: 'k', followUp: true };
+  await s.submit({ key: 'k' }, followUp, { ...followUp, priority: 9 }, child('x'));
+  await s.ack(await s.next(), { result: 1 });
+  await s.step(await s.next(), [child('urgent')]);
+  expect((await s.next('batch=1', 'c')).data).toBe('urgent');
+});
+
+it('runs all steps of a started job in a conflating group, and then the newest message', async () => {
+  const s = await scene('ordered');
+  const next = () => s.next('batch=10&conflation=true');
+  await s.submit('old', 'p');
+  await s.step(await next(), [child('a')]);
+  await s.submit('newer');
+  await s.finish({ a: 1 });
+  const second = await next();
+  expect(idsOf([second])).toBe('p1');
+  await s.step(second, []);
+  await s.submit('newest');
+  await s.ack(await next(), { result: 1 });
+  await s.ack(await next(), { result: 2 });
+  expect(await s.states('old p newer newest')).toBe('removed completed removed completed');
+});
+
+it('does not report the wait for children as the age of an unsettled message', async () => {
+  const s = await scene('pop');
+  const oldestSeconds = async () => {
+    const text = await (await s.fetch('/metrics/prometheus', {})).text();
+    return Number(/^queen_pop_oldest_unsettled_seconds\S* (\S+)/m.exec(text)![1]);
+  };
+  await s.submit('p');
+  await s.step(await s.next(), [child('a')]);
+  await s.clock.advance(7_200_000);
+  expect(await oldestSeconds()).toBe(0);
+  await s.finish({ a: 1 });
+  await s.next();
+  await s.clock.advance(60_000);
+  expect(await oldestSeconds()).toBeCloseTo(60, -1);
 });

@@ -86,6 +86,21 @@ describe.each([
     },
   );
 
+  it('a repeated follow-up does not bring its older payload back', async () => {
+    const s = await scene();
+    const submit = async (id) => (await s.submit({ id, key: 'k', followUp: true })).jobs[0];
+    for (const id of ['v1', 'v2', 'v3', 'v4']) await submit(id);
+    expect(await submit('v3')).toEqual({ id: 'v2', created: false });
+    await s.ack(await s.next(), { result: 1 });
+    const following = await s.next();
+    expect(following.data).toBe('v4');
+    expect(await submit('v3')).toEqual({ id: 'v2', created: false });
+    await s.ack(following, { result: 2 });
+    await s.clock.advance(601_000);
+    expect(await s.pop()).toEqual([]);
+    expect((await submit('v3')).created).toBe(true);
+  });
+
   it('a follow-up replaces the payload of a delayed job, but not in another partition', async () => {
     const s = await scene();
     const job = { key: 'k', followUp: true, delayMs: 1000 };

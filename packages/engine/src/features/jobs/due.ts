@@ -134,7 +134,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.UNBLOCK) stepUnblock(context, row.key);
   else if (kind === SIDE.CURSORS) stepCursors(context, row);
   else if (kind === SIDE.PROVISIONAL) reviewProvisional(context, row);
-  else if (kind === SIDE.RETRY_DELAY) setSide(context, row.key);
+  else if (kind === SIDE.RETRY_DELAY || kind === SIDE.MERGED) setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else if (kind === SIDE.RESUME) stepResume(context, row.key);
   else if (kind === SIDE.ABORT) stepAbort(context, row);

@@ -448,6 +448,11 @@ export class JobTracker implements JobEvents {
     return holdSuspended(this.#context, at, offset);
   }
 
+  isPastFirstStep(at: GroupAt, offset: number): boolean {
+    const job = this.#jobAt(at, offset);
+    return job !== undefined && job.step > 0 && isOpenState(job.state);
+  }
+
   isProvisional(at: GroupAt): boolean {
     return isProvisional(this.#state, at);
   }

@@ -1,6 +1,7 @@
 // Metrics of the groups that are in pop mode, or that were in it or tried to enter it while this
 // node led.
 
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import { tenantField } from '@queen-ts/protocol';
 import { largerHold, retentionHoldOf } from '../../messaging/pop-mode/retention-hold.ts';
 import type { RetentionHold } from '../../messaging/pop-mode/retention-hold.ts';
@@ -85,7 +86,8 @@ function addHandout(view: EngineView, tally: Tally, row: number): void {
   const { handouts } = view.state;
   // A lease whose expiry has not been processed counts as live, as it does in `leased`.
   if (!handouts.isLeased(row) && isReady(view, tally.group, row)) tally.ready += 1;
-  tally.oldestUs = Math.min(tally.oldestUs, handouts.firstUs.get(row));
+  if (handouts.visibleUs.get(row) !== SUSPENDED_US)
+    tally.oldestUs = Math.min(tally.oldestUs, handouts.firstUs.get(row));
   const cursorRow = handouts.cursorOf(row);
   if (handouts.first(cursorRow) === row)
     tally.largestHold = largerHold(tally.largestHold, retentionHoldOf(view, cursorRow));

@@ -110,9 +110,11 @@ function claimOrdered(
     if (cursorRow !== 0 && next < start) skipRemoved(context, cursorRow, start);
     return 'empty';
   }
-  const visibleTo = visibleEnd(state, target.queue, { row, from: start });
+  let visibleTo = visibleEnd(state, target.queue, { row, from: start });
   if (visibleTo < 0) return 'window';
   if (start >= visibleTo) return 'delayed';
+  // Conflation does not skip a pipeline that has started.
+  if (hasJobs && group.conflation && jobs.isPastFirstStep(target, start)) visibleTo = start + 1;
   const freeTo = hasJobs
     ? jobs.unsuspendedEnd(target, start, visibleTo, claiming.messagesLeft)
     : visibleTo;

@@ -11,10 +11,11 @@ import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
+import { chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
 import { cancelJob } from '../cancellation/cancel.ts';
 import { CatchUp } from '../catch-up.ts';
-import { failureOf, firstFailed } from '../dependencies/links.ts';
+import { awaitedBy, failureOf, firstFailed, link, unlink } from '../dependencies/links.ts';
 import { awaitChildrenAgain } from '../dependencies/repair.ts';
 import { groupsAt, isAhead } from '../places.ts';
 import { lastNumber, numbersKey } from '../records/keys.ts';
@@ -34,7 +35,7 @@ export function advanceParent(context: PlanContext, job: Job): void {
   const { state } = context;
   if (!hasFlag(job, JOB_FLAG.CHILD_FAILED)) {
     if (job.blockers > 0) reviewWait(context, job);
-    else updateJob(context, job, { flags: job.flags & ~JOB_FLAG.SUSPENDED });
+    else resume(context, job);
     return;
   }
   // The child may have been retried meanwhile.
@@ -46,6 +47,18 @@ export function advanceParent(context: PlanContext, job: Job): void {
   // The claim that reaches its message makes it due again.
   if (reached === undefined) storeJob(context, job, job, Infinity);
   else reject(context, ...reached, error);
+}
+
+/** A step that continues after failures also waits for the failed children that were retried meanwhile. */
+function resume(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const list = hasFlag(job, JOB_FLAG.TOLERANT) ? awaitedBy(state, job) : [];
+  chargeWork(state, list.length);
+  if (list.some(([, child]) => state.feature(Jobs).isPending(child))) {
+    unlink(context, job);
+    const blockers = link(context, job, list);
+    updateJob(context, job, { flags: job.flags | JOB_FLAG.REPLAYED, blockers });
+  } else updateJob(context, job, { flags: job.flags & ~JOB_FLAG.SUSPENDED });
 }
 
 /** Fails a parent if a retry or a route has put one of its descendants behind it. The reviews become rarer while nothing changes. */

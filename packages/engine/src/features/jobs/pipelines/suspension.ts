@@ -7,6 +7,7 @@ import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import {
   NO_ATTEMPT,
   NO_RETRIES,
+  movedTo,
   readCursor,
   released,
   withRetries,
@@ -68,7 +69,9 @@ export function holdSuspended(context: PlanContext, at: GroupAt, offset: number)
         ? newCursor(partition, group, seedOfGroup(state, at.group, at.row))
         : released(readCursor(state, cursorRow));
     const retries = { ...NO_RETRIES, backoffUntilUs: SUSPENDED_US };
-    context.emit({ ...cursor, ...NO_ATTEMPT, retryCount: 0, retries });
+    // Conflation skips the older messages now, so that the next claim starts at the job.
+    const moved = at.group.conflation ? movedTo(cursor, Math.max(cursor.next, offset)) : cursor;
+    context.emit({ ...moved, ...NO_ATTEMPT, retryCount: 0, retries });
   }
   // A job can become a dead letter only when its group has reached it, so it is due again now.
   const job = state.feature(Jobs).at(placeAt(state, at.row, offset))!;
@@ -93,6 +96,10 @@ export function stepResume(context: PlanContext, key: Uint8Array): void {
       context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     const handout = group.suspendedHandouts && handouts.find(cursorRow, place.offset);
     if (handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US)
-      context.emit({ ...readHandout(state, handout), ...waiting(state.nowUs) });
+      context.emit({
+        ...readHandout(state, handout),
+        ...waiting(state.nowUs),
+        firstUs: state.nowUs,
+      });
   }
 }

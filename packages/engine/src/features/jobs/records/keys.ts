@@ -30,6 +30,8 @@ export const SIDE = {
   ENDED: 'e',
   /** The hash of a submit's transaction id. */
   ALIAS: 'a',
+  /** The hash of the id of a follow-up whose message another job has got. */
+  MERGED: 'i',
   /** A partition of a reading queue, and a job that was delivered from it. */
   COPY: 'c',
   /** The rest of a range of jobs that was too long for one entry. */

@@ -3,10 +3,13 @@
 import { SEALING, joinContent } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol/internal';
 import { jobTransactionId } from '@queen-ts/protocol/internal';
+import { storedPriority } from '../../../messaging/pools/priorities.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { JOB_FLAG, hasFlag, isHeldJob } from '../records/record.ts';
+import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isHeldJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
+import { storeJob } from '../records/write.ts';
 import { holdMessage } from './message.ts';
 import type { Submitter } from './names.ts';
 
@@ -48,5 +51,9 @@ export function followUp(
   if (job === undefined || payload === undefined) return { after: holders[0] };
   const content = joinContent({ headers: item.headers, payload });
   holdMessage(context, job, { content, producerSub, priority: item.priority });
-  return { merged: job };
+  const priority = storedPriority(context.state, item.priority);
+  const flags = (job.flags % 2 ** PRIORITY_SHIFT) | (priority << PRIORITY_SHIFT);
+  if (flags === job.flags) return { merged: job };
+  const deadlineUs = context.state.feature(Jobs).deadlineOf(job);
+  return { merged: storeJob(context, job, { ...job, flags }, deadlineUs) };
 }

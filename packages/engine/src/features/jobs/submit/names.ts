@@ -26,11 +26,19 @@ export function aliasKey(
   );
 }
 
-/** The job that an earlier submit to the partition got for this transaction id. */
+/** Undefined unless a repeat of the item can be recognised only by its id. */
+export function mergedKey({ state, tenant }: Scope, item: JobItem): Uint8Array | undefined {
+  const { queue, partition, id, followUp, transactionId } = item;
+  if (!followUp || id === undefined || transactionId !== undefined) return undefined;
+  return sideKey(tenant, SIDE.MERGED, ...hashOfNames(state, tenant, queue, partition, id));
+}
+
+/** The job that an earlier submit to the partition got for this transaction id, or for this follow-up's id. */
 export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
-  if (item.transactionId === undefined) return undefined;
+  const key = item.transactionId === undefined ? mergedKey(scope, item) : aliasKey(scope, item);
+  if (key === undefined) return undefined;
   const jobs = scope.state.feature(Jobs);
-  const row = jobs.side.get(aliasKey(scope, item));
+  const row = jobs.side.get(key);
   const job = row && jobs.get(lastNumber(row.value));
   return job !== undefined && job.state !== 'erased' && mayUseJob(scope, job, 'see')
     ? job

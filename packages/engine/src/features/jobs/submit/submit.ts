@@ -10,15 +10,19 @@ import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { withDependencies } from '../dependencies/links.ts';
 import { hasPipelines } from '../records/data.ts';
+import { numbersKey } from '../records/keys.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
 import { JOB_FLAG, PRIORITY_SHIFT, isOpenState, newJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { changedJob, keepLink, storeJob } from '../records/write.ts';
+import { changedJob, keepLink, setSide, storeJob } from '../records/write.ts';
 import { CatchUp } from '../catch-up.ts';
-import { aliasKey, jobOfAlias } from './names.ts';
+import { aliasKey, jobOfAlias, mergedKey } from './names.ts';
 import type { Submitter } from './names.ts';
+
+/** How long the repeat of a merged follow-up is recognised. It must not replace a newer payload. */
+const MERGED_ID_US = 600_000_000;
 
 /** The job that an item repeats, or that has its key. */
 export interface Found {
@@ -93,6 +97,8 @@ export class Submission {
       this.found.push({ position, id: known.id });
       this.#substitutes.set(id, known.id);
       if (repeated === undefined) this.#alias(item, known);
+      const key = merged && mergedKey(scope, item);
+      if (key) setSide(context, key, numbersKey(known.serial), state.nowUs + MERGED_ID_US);
       return;
     }
     const queue = ensureQueue(context, item.queue);
