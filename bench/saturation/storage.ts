@@ -11,9 +11,13 @@ const ZEROS = new Uint8Array(65_536);
 
 /** Writes each payload's size in place of the payload. */
 export function serveEmptyLog(): void {
-  parentPort!.on('message', ([, { batch }]: [number, { batch?: { entries: Entry[] } }]) => {
-    if (batch !== undefined) batch.entries = batch.entries.map(withSize);
-  });
+  parentPort!.on(
+    'message',
+    ([, job]: [number, { entry?: Entry; batch?: { entries: Entry[] } }]) => {
+      if (job.entry !== undefined) job.entry = withSize(job.entry);
+      if (job.batch !== undefined) job.batch.entries = job.batch.entries.map(withSize);
+    },
+  );
   serveLog(parentPort!, { isSealed: () => false });
 }
 

@@ -192,12 +192,19 @@ export class RaftLog {
     return this.#persistedIndex < this.lastIndex;
   }
 
-  /** The entries to persist now; the caller keeps one persist in flight at a time. */
-  takeUnpersisted(): Entry[] {
+  /** The entries to persist now, soft-limited by `maxBytes`; the caller keeps one persist in flight at a time. */
+  takeUnpersisted(maxBytes = Infinity): Entry[] {
     const from = this.#persistedIndex + 1;
-    this.#persistingIndex = this.lastIndex;
     assert(from >= this.#windowFrom, () => `unpersisted ${from} outside the window`);
-    return this.#window.slice(from - this.#windowFrom);
+    const toExclusive = this.lastIndex + 1;
+    const entries = from < toExclusive ? this.entries({ from, toExclusive, maxBytes })! : [];
+    this.#persistingIndex = this.#persistedIndex + entries.length;
+    return entries;
+  }
+
+  /** The entries that no persist has taken yet. */
+  get waiting(): Entry[] {
+    return this.#window.slice(this.#persistingIndex + 1 - this.#windowFrom);
   }
 
   /**

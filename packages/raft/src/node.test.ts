@@ -1,5 +1,6 @@
 import { SeededRng } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
+import { ENTRY_OVERHEAD_BYTES } from './log.ts';
 import { encodeMembership } from './membership-codec.ts';
 import { membershipOf } from './membership.ts';
 import { channelOf } from './messages.ts';
@@ -205,6 +206,43 @@ describe('voting', () => {
     expect(take(node).softState?.isIdentityRefused).toBe(true);
     node.step(voteRequestTo(A, { term: 6 }));
     expect(voteOf(take(node)).granted).toBe(false);
+  });
+});
+
+describe('a follower with a limit on one persist', () => {
+  const limits = { ...limitsOf(10_000), maxPersistBytes: 2 * ENTRY_OVERHEAD_BYTES };
+  const run = [1, 2, 3, 4, 5].map((index) => entryOf(index, 3));
+  const shapeOf = ({ entries, messages, messagesAfterPersist }: Ready) => ({
+    written: entries.map(({ index }) => index),
+    early: messages,
+    acks: messagesAfterPersist.map((it) => it.kind === 'appendReply' && [it.term, it.index]),
+  });
+
+  it('acknowledges each part after its own persist, and no more than that', () => {
+    const { node } = nodeOf({ limits });
+    node.step(appendTo(A, { entries: run }));
+    for (const written of [[1, 2], [3, 4], [5]]) {
+      const [ready, last] = [take(node), written.at(-1)!];
+      expect(shapeOf(ready)).toEqual({ written, early: [], acks: [[3, last]] });
+      expect(node.waitingEntries).toEqual(run.slice(last));
+      expect(node.hasReady()).toBe(false);
+      node.persisted(tokenOf(ready));
+      expect(node.status.persistedIndex).toBe(last);
+    }
+    expect(node.hasReady()).toBe(false);
+  });
+
+  it('writes the whole log if anything but one ack waits, as after a conflict', () => {
+    const { node } = nodeOf({ limits });
+    node.step(appendTo(A, { entries: run }));
+    const first = take(node);
+    const entries = [2, 3, 4].map((index) => entryOf(index, 4));
+    node.step(appendTo(A, { from: C, term: 4, prevIndex: 1, prevTerm: 3, entries }));
+    expect(node.waitingEntries).toEqual(entries);
+    node.persisted(tokenOf(first));
+    const second = shapeOf(take(node));
+    expect(second.written).toEqual([2, 3, 4]);
+    expect(second.acks.at(-1)).toEqual([4, 4]);
   });
 });
 

@@ -23,7 +23,7 @@ import type { Message, SnapshotMeta } from './messages.ts';
 import { RaftMirror } from './mirror.ts';
 import type { NodeId } from './node-id.ts';
 import type { RaftNodeOptions } from './options.ts';
-import type { HardState } from './ports.ts';
+import type { Entry, HardState } from './ports.ts';
 import type { PersistToken, RaftStatus, Ready, SoftState } from './ready.ts';
 import {
   flushLeader,
@@ -253,6 +253,11 @@ export class RaftNode {
     return statusOf(this.#core);
   }
 
+  /** The entries that wait for a later persist than the running one. A conflict may still replace them. */
+  get waitingEntries(): readonly Entry[] {
+    return this.#core.log.waiting;
+  }
+
   /** Whether the log has only entries that were copied from another group. */
   get isMirror(): boolean {
     return this.#core.isMirror;
@@ -283,13 +288,20 @@ export class RaftNode {
     if (this.#persist !== undefined || !this.#hasToPersist) {
       return { entries: [], mustSync: false, messagesAfterPersist: [] };
     }
-    const messagesAfterPersist = outbox.takeMessagesAfterPersist();
     const hardState = { term, votedFor, commitIndex: log.durableCommitIndex };
     const isHardStateNew = term !== this.#hardState.term || votedFor !== this.#hardState.votedFor;
     if (isHardStateNew) this.#hardState = hardState;
     const { pendingSnapshot: snapshot } = log;
-    const entries = log.takeUnpersisted();
-    const persistUpTo = { term: log.lastTerm, index: log.lastIndex };
+    // Any other message waits for the whole log, so it must not wait for one partial persist after another.
+    const ack = outbox.loneAck(term);
+    const entries = log.takeUnpersisted(ack && this.#core.limits.maxPersistBytes);
+    const index = entries.at(-1)?.index ?? log.lastIndex;
+    // A log that matches the leader's up to the ack's index also matches it up to any lower one.
+    const messagesAfterPersist =
+      ack !== undefined && index < ack.index
+        ? [{ ...ack, index }]
+        : outbox.takeMessagesAfterPersist();
+    const persistUpTo = { term: log.termAt(index), index };
     this.#persist = { token: persistUpTo, term, snapshot };
     return {
       entries,

@@ -12,6 +12,11 @@ export interface RaftLimits {
   readonly maxInflightBytes: number;
   /** Limit on proposed but uncommitted bytes; one proposal is always allowed. */
   readonly maxUncommittedBytes: number;
+  /**
+   * Soft limit on the entries of a follower's persist. Below `maxInflightBytes`, it lets the leader send more while the
+   * follower writes the rest. Default: no limit.
+   */
+  readonly maxPersistBytes?: number;
 }
 
 export interface RaftNodeOptions {

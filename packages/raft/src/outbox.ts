@@ -1,7 +1,7 @@
 // Collects the output of the next Ready, and decides for each message whether it may be sent before
 // that batch's writes are durable.
 
-import type { Message } from './messages.ts';
+import type { AppendReply, Message } from './messages.ts';
 import type { ReadState, SnapshotRequest } from './ready.ts';
 
 /**
@@ -59,6 +59,13 @@ export class Outbox {
 
   get hasMessagesAfterPersist(): boolean {
     return this.#messagesAfterPersist.length > 0;
+  }
+
+  /** The message that waits for a persist, if it is the only one and an ack in `term`. It stays in the queue. */
+  loneAck(term: number): AppendReply | undefined {
+    const [only, other] = this.#messagesAfterPersist;
+    const isAck = only?.kind === 'appendReply' && !only.rejected && only.term === term;
+    return isAck && other === undefined ? only : undefined;
   }
 
   get hasResponses(): boolean {

@@ -71,6 +71,11 @@ export interface LogStore extends LogReader {
    */
   append(entries: readonly Entry[]): Promise<void>;
   /**
+   * Announces entries that later appends will probably have, so that the store can work on them during the running one.
+   * It stores nothing, and may be called with the same entries again.
+   */
+  prepare?(entries: readonly Entry[]): void;
+  /**
    * Replaces the log with the snapshot that a `SnapshotStore` has received and finished, including
    * its messages and checkpoint. The step is atomic and durable. Afterwards the log has no entries,
    * `lastIndex` is `index`, and `term(index)` is `term`. `index` may be above or below the old

@@ -15,8 +15,10 @@ describe('a cluster under random faults', () => {
     { nodeCount: 5, changesMembers: true, wipesVoter: false },
     { nodeCount: 3, changesMembers: false, wipesVoter: true },
     { nodeCount: 5, changesMembers: false, wipesVoter: true },
+    { nodeCount: 3, changesMembers: true, wipesVoter: false, maxPersistBytes: 80 },
+    { nodeCount: 5, changesMembers: false, wipesVoter: false, maxPersistBytes: 80 },
   ])(
-    'stays safe and recovers: $nodeCount nodes, changes $changesMembers, wipe $wipesVoter',
+    'stays safe and recovers: $nodeCount nodes, changes $changesMembers, wipe $wipesVoter, persist $maxPersistBytes',
     (shape) => {
       const results: RandomRunResult[] = [];
       for (let seed = 1; seed <= SEED_COUNT; seed++) {

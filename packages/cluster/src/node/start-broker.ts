@@ -267,6 +267,8 @@ function raftLimitsOf(options: BrokerOptions): NonNullable<RaftNodeOptions['limi
   return {
     maxAppendBytes: options.limits.appendBytesMax,
     maxInflightBytes: options.limits.appendInFlightBytesMax,
+    // With the whole window in one write, the leader would wait for the disk, and then the disk for the leader.
+    maxPersistBytes: options.limits.appendInFlightBytesMax / 2,
     // The planner bounds the entries in flight, and Raft must never refuse one that was planned.
     maxUncommittedBytes: Number.MAX_SAFE_INTEGER,
   };

@@ -128,6 +128,8 @@ export class RaftDriver {
       const last = batch.committed.at(-1);
       if (last !== undefined) this.#parts.sharedEntries?.releaseUpTo(last.index);
     }
+    if (this.#appending !== undefined && !this.#hasFailed)
+      this.#parts.log.prepare?.(raft.waitingEntries);
   }
 
   /**

@@ -30,6 +30,7 @@ export interface RandomRunOptions {
   readonly seed: number;
   readonly nodeCount: number;
   readonly stepCount: number;
+  readonly maxPersistBytes?: number | undefined;
   /** Whether voters are demoted, promoted, removed and added on the way. */
   readonly changesMembers: boolean;
   /** Whether one voter loses its disk half way, and is admitted again in the end. */
@@ -81,7 +82,12 @@ class RandomCluster {
             learners: [],
             electionTicks: 10,
             heartbeatTicks: 2,
-            limits: { maxAppendBytes: 150, maxInflightBytes: 500, maxUncommittedBytes: 2000 },
+            limits: {
+              maxAppendBytes: 150,
+              maxInflightBytes: 500,
+              maxUncommittedBytes: 2000,
+              maxPersistBytes: options.maxPersistBytes ?? Infinity,
+            },
             seed: this.#below(2 ** 31),
           },
           snapshots,

@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { StorageError } from '../errors.ts';
 import { entryOf, openBoth, readAll, sameEntry } from '../testing/fixtures.ts';
+import { largeEntry, SharedLog } from '../testing/shared-log.ts';
 
 const run = promisify(execFile);
 
@@ -40,6 +41,38 @@ describe('a full disk', () => {
       await fillAndReopen(mountPoint, round);
     });
   }
+
+  it('acknowledges no entry that was compressed during the write that failed', async ({ skip }) => {
+    if (obstacle !== undefined) return skip(obstacle);
+    const [path, reserve] = [join(mountPoint, 'overlapped'), join(mountPoint, 'reserve')];
+    await writeFile(reserve, Buffer.alloc(3_500_000));
+    const thread = new SharedLog();
+    const entries = Array.from({ length: 24 }, (_, i) => thread.share(largeEntry(i + 1)));
+    const { directory, log } = await openBoth(path, { thread });
+    await directory.hardState.save({ term: 1, votedFor: 0, commitIndex: 0 });
+    let count = 0;
+    const fill = async (): Promise<void> => {
+      for (; ; count += 2) {
+        const appending = log.append(entries.slice(count, count + 2));
+        log.prepare!(entries.slice(count + 2, count + 6));
+        await appending;
+      }
+    };
+    await expect(fill()).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+    await rm(reserve);
+    const next = log.append(entries.slice(count + 2, count + 4));
+    await expect(next).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+    await directory.close();
+    thread.release(entries);
+    expect(thread.ring.usedBytes).toBe(0);
+
+    const reopened = await openBoth(path);
+    const found = readAll(reopened.log);
+    await reopened.directory.close();
+    expect(count).toBeGreaterThan(2);
+    expect([count, count + 1]).toContain(found.length);
+    expect(found.every((entry, i) => sameEntry(entry, largeEntry(i + 1)))).toBe(true);
+  });
 });
 
 async function fillAndReopen(mountPoint: string, round: number): Promise<void> {

@@ -6,7 +6,7 @@ import type { Entry } from '@queen-ts/raft';
 import { logKey } from './keys.ts';
 import type { LogKey } from './keys.ts';
 import type { LogDatabase, LogWrite } from './log-database.ts';
-import type { Packer } from './packing/packer.ts';
+import type { Packer, PushCompressed } from './packing/packer.ts';
 import { encodeRecord, payloadChunk } from './record.ts';
 
 /** What one append writes. */
@@ -22,13 +22,42 @@ export interface AppendBatch {
   readonly hasSegments: boolean;
 }
 
+interface Writer {
+  readonly db: Pick<LogDatabase, 'batch'>;
+  readonly packer: Packer;
+}
+
+/** By position in a batch: the result of `Packer.compressPooled` for that entry, if there is one. */
+export type Compressions = readonly (Promise<PushCompressed> | undefined)[];
+
 /**
  * Resolves with the checksum of the last record once all entries are durable. Calls must not overlap. While the pool
  * compresses an entry, the earlier ones are written, so a crash can leave a prefix of the entries.
+ * Once the result has settled, no entry is read.
  */
 export async function writeAppendBatch(
-  { db, packer }: { readonly db: Pick<LogDatabase, 'batch'>; readonly packer: Packer },
+  writer: Writer,
+  batch: AppendBatch,
+  prepared: Compressions = [],
+): Promise<number> {
+  const { packer } = writer;
+  const compressions = batch.entries.map((entry, i) =>
+    batch.isPacked && packer.isForPool(entry)
+      ? (prepared[i] ?? packer.compressPooled(entry, batch.hasSegments))
+      : undefined,
+  );
+  try {
+    return await writeInOrder(writer, batch, compressions);
+  } catch (error) {
+    await packer.idle;
+    throw error;
+  }
+}
+
+async function writeInOrder(
+  { db, packer }: Writer,
   { truncated, entries, previousChecksum, isPacked, hasSegments }: AppendBatch,
+  compressions: Compressions,
 ): Promise<number> {
   const operations: LogWrite[] = [];
   for (const { index, chunk } of truncated) {
@@ -37,9 +66,9 @@ export async function writeAppendBatch(
   let checksum = previousChecksum;
   // Stays set after a failure, so that no later entry is written.
   let writing: Promise<void> | undefined;
-  for (const entry of entries) {
-    const isPooled = isPacked && packer.isForPool(entry);
-    if (isPooled && entry !== entries[0] && writing === undefined) {
+  for (const [i, entry] of entries.entries()) {
+    const compression = compressions[i];
+    if (compression && i > 0 && writing === undefined && (await isPending(compression))) {
       // Each part is synced, because LevelDB does not sync a write-ahead file when it begins the next.
       writing = db.batch(operations.splice(0), { sync: true });
       writing.then(
@@ -50,7 +79,7 @@ export async function writeAppendBatch(
     const { header, chunk0 } = encodeRecord(entry, checksum);
     checksum = header.checksum;
     if (isPacked) {
-      if (isPooled) await packer.pushPooled(operations, header, entry, hasSegments);
+      if (compression) (await compression)(operations, header);
       else packer.pushEntry(operations, header, entry, hasSegments);
       continue;
     }
@@ -63,4 +92,8 @@ export async function writeAppendBatch(
   if (writing !== undefined) await writing;
   await db.batch(operations, { sync: true });
   return checksum;
+}
+
+async function isPending(promise: Promise<unknown>): Promise<boolean> {
+  return (await Promise.race([promise, Promise.resolve()])) === undefined;
 }

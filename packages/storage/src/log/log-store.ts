@@ -178,6 +178,13 @@ export class LevelLogStore implements LogStore, ColdReader {
     }
   }
 
+  prepare(entries: readonly Entry[]): void {
+    const { thread, packer } = this.#log;
+    // Otherwise these entries would be compressed before those of the append that is about to begin.
+    if (this.#appending === undefined || !packer.isEnabled) return;
+    thread?.prepare(entries, packer.hasSegments);
+  }
+
   async compact(toIndex: number): Promise<void> {
     this.#checkOpen();
     const { latch, bound, path } = this.#log;

@@ -14,6 +14,8 @@ const SHARE_MAX = 0.7;
 const SKIPPED_MAX = 128;
 /** Handing a smaller value to the pool costs about as much as compressing it. */
 const POOLED_BYTES_MIN = 8192;
+/** The frames of the pool share buffers of this size. */
+const FRAME_BUFFER_BYTES = 65_536;
 
 /** Gives the frames of values; see {@link Compressor.compress}. */
 export type FrameSource = Pick<Compressor, 'compress'>;
@@ -29,7 +31,6 @@ function zstd(): Zstd {
 export class Compressor {
   readonly #level: Level;
   #scratch = new Uint8Array(0);
-  #frames = new Uint8Array(0);
   #backoff = 0;
   #toSkip = 0;
 
@@ -48,21 +49,22 @@ export class Compressor {
   }
 
   /**
-   * Like {@link compress} for each value, but in parallel. The frames are valid until the next call,
-   * and calls must not overlap. No value is read after the result has settled.
+   * Like {@link compress} for each value, but in parallel. The frames stay valid.
+   * Calls must not overlap. No value is read after the result has settled.
    */
   async compressAll(
     values: readonly Uint8Array[],
     pool: readonly PooledZstd[],
   ): Promise<(Uint8Array | undefined)[]> {
-    const sizeMax = values.reduce((sum, { length }) => sum + length, 0);
-    if (this.#frames.length < sizeMax) this.#frames = new Uint8Array(sizeMax);
     const frames = values.map((): Uint8Array | undefined => undefined);
-    let at = 0;
+    let free = new Uint8Array(0);
     const keep = (i: number, frame: Uint8Array | undefined): void => {
       if (frame === undefined) return;
-      this.#frames.set(frame, at);
-      frames[i] = this.#frames.subarray(at, (at += frame.length));
+      if (free.length < frame.length)
+        free = Buffer.allocUnsafeSlow(Math.max(frame.length, FRAME_BUFFER_BYTES));
+      free.set(frame);
+      frames[i] = free.subarray(0, frame.length);
+      free = free.subarray(frame.length);
     };
     // All contexts take their values from this one iterator.
     const waiting = values.entries();

@@ -35,7 +35,7 @@ const MOVED_PAYLOAD_BYTES_MIN = 2048;
 const COMPRESSED_PAYLOAD_BYTES_MAX = 8_388_608;
 
 /** The pool adds CPU time. Entries grow to this size when requests wait for the log, and then it pays. */
-const POOLED_PAYLOAD_BYTES_MIN = 524_288;
+export const POOLED_PAYLOAD_BYTES_MIN = 524_288;
 
 /** What the log's owner knows about the content of entries. */
 export interface ContentHints {
@@ -59,6 +59,9 @@ export interface KeptRange {
   readonly bytes: Uint8Array;
 }
 
+/** Adds the puts for an entry whose payload is compressed already. The entry's bytes must not have changed. */
+export type PushCompressed = (operations: LogWrite[], header: RecordHeader) => void;
+
 /** Packs the records of one log. */
 export class Packer {
   readonly #policy: PackingPolicy;
@@ -68,6 +71,7 @@ export class Packer {
    */
   readonly #payloads = new Compressor(LEVEL.FAST);
   readonly #pool: readonly PooledZstd[];
+  #compressing: Promise<unknown> = Promise.resolve();
 
   /** With `hasPool`, libuv's threads compress large payloads. That pays only with spare cores. */
   constructor(policy: PackingPolicy, { hasPool = false } = {}) {
@@ -98,34 +102,22 @@ export class Packer {
     return this.#pool.length > 0 && payload.length >= POOLED_PAYLOAD_BYTES_MIN;
   }
 
+  /** Resolves when the pool has finished all that it was given, and reads no entry any more. */
+  get idle(): Promise<unknown> {
+    return this.#compressing;
+  }
+
   /**
-   * Like {@link pushEntry}, but the pool compresses the payload. Calls must not overlap, and the
-   * entry's bytes must not change until the result has settled.
+   * Has the pool compress an entry's payload, after those of earlier calls. That needs no header, so it can run before the
+   * entry's place in the log is certain. The entry's bytes must not change until the result has settled.
    */
-  async pushPooled(
-    operations: LogWrite[],
-    header: RecordHeader,
-    entry: Entry,
-    hasSegments: boolean,
-  ): Promise<void> {
-    const content = this.#contentOf(entry, hasSegments);
-    const values = content.mayCompress
-      ? [...content.slices].flatMap(([number, { bytes }]) =>
-          splitAt(bytes, cutsIn(content, number, bytes)),
-        )
-      : [];
-    const frames = await this.#payloads.compressAll(values, this.#pool);
-    let next = 0;
-    this.#push(operations, header, content, {
-      compress: ({ byteOffset, length }) => {
-        const value = values[next];
-        assert(
-          value?.byteOffset === byteOffset && value.length === length,
-          'a frame of other bytes',
-        );
-        return frames[next++];
-      },
-    });
+  compressPooled(entry: Entry, hasSegments: boolean): Promise<PushCompressed> {
+    const result = this.#compressing.then(() => this.#compress(entry, hasSegments));
+    this.#compressing = result.then(
+      () => undefined,
+      () => undefined,
+    );
+    return result;
   }
 
   /**
@@ -152,6 +144,29 @@ export class Packer {
       isSparse: true,
       cuts: [],
     });
+  }
+
+  async #compress(entry: Entry, hasSegments: boolean): Promise<PushCompressed> {
+    const content = this.#contentOf(entry, hasSegments);
+    const values = content.mayCompress
+      ? [...content.slices].flatMap(([number, { bytes }]) =>
+          splitAt(bytes, cutsIn(content, number, bytes)),
+        )
+      : [];
+    const frames = await this.#payloads.compressAll(values, this.#pool);
+    return (operations, header) => {
+      let next = 0;
+      this.#push(operations, header, content, {
+        compress: ({ byteOffset, length }) => {
+          const value = values[next];
+          assert(
+            value?.byteOffset === byteOffset && value.length === length,
+            'a frame of other bytes',
+          );
+          return frames[next++];
+        },
+      });
+    };
   }
 
   #contentOf(entry: Entry, hasSegments: boolean): Content {

@@ -71,6 +71,20 @@ it('writes and syncs the first entries while it compresses the next, one write a
   expect(write.mock.calls.map(([, options]) => options)).toEqual([{ sync: true }, { sync: true }]);
 });
 
+it('writes entries that were compressed ahead in one batch', async () => {
+  const batch = vi.fn(async () => {});
+  const packer = new Packer({ isEnabled: () => true, isSealed: () => false }, { hasPool: true });
+  const [head, payload] = [TEXT.subarray(0, 100), TEXT.subarray(0, 600_000)];
+  const entries = [1, 2, 3].map((index) => ({ term: 1, index, type: 'command', head, payload }));
+  const prepared = entries.map((entry) => packer.compressPooled(entry, true));
+  await packer.idle;
+  const compress = vi.spyOn(PooledZstd.prototype, 'compress');
+  const append = { truncated: [], entries, previousChecksum: 0, isPacked: true, hasSegments: true };
+  await writeAppendBatch({ db: { batch }, packer }, append, prepared);
+  expect(batch).toHaveBeenCalledTimes(1);
+  expect(compress).not.toHaveBeenCalled();
+});
+
 it('writes no entry after a failed write', async () => {
   const write = vi.fn(() => Promise.reject(new Error('no space')));
   await expect(stored(true, { write })).rejects.toThrow('no space');

@@ -12,6 +12,7 @@ import {
   withTemporaryDirectory,
 } from '../../testing/fixtures.ts';
 import type { OpenedDirectory, TestOpenOptions } from '../../testing/fixtures.ts';
+import { largeEntry, SharedLog } from '../../testing/shared-log.ts';
 import { logKey } from '../keys.ts';
 import { Level } from '../leveldb/level.ts';
 
@@ -166,5 +167,78 @@ describe('a log with a thread', () => {
         async ({ log }) => log.lastIndex,
       );
       expect(lastIndex).toBe(4);
+    }));
+});
+
+describe('entries that are prepared during an append', () => {
+  const LARGE = [1, 2, 3, 4].map((index) => largeEntry(index));
+  const usedOf = ({ jobs }: SharedLog) =>
+    jobs.flatMap((job) => (job.kind === 'append' ? [job.prepared] : []));
+  const storedAt = (path: string) =>
+    withDatabase(path, async (db) => Buffer.concat((await db.iterator().all()).flat()));
+  const foundAt = (path: string) =>
+    withLog(path, { thread: undefined }, async ({ log }) => readAll(log));
+
+  it('are stored as the same bytes, unless a conflict has replaced them', async () => {
+    // The first has the index, term and size of a prepared one, and only other bytes.
+    const replacing = [largeEntry(3, { seed: 1 })];
+    const truncating = [2, 3, 4].map((index) => largeEntry(index, { term: 2, seed: 2 }));
+    const storedWith = (thread: SharedLog | undefined) =>
+      withTemporaryDirectory(async (path) => {
+        const share = (entries: typeof LARGE) => entries.map((it) => thread?.share(it) ?? it);
+        const [first, second, third] = [share(LARGE), share(replacing), share(truncating)];
+        await withLog(path, { thread }, async ({ log }) => {
+          let appending = log.append(first.slice(0, 1));
+          log.prepare!(first.slice(1));
+          log.prepare!(first.slice(1));
+          thread?.release(first.slice(2));
+          await appending;
+          appending = log.append([first[1]!, ...second]);
+          log.prepare!(third.slice(0, 2));
+          await appending;
+          await log.append(third);
+          thread?.release([...first.slice(0, 2), ...second, ...third]);
+        });
+        return storedAt(path);
+      });
+    const thread = new SharedLog();
+    expect((await storedWith(thread)).equals(await storedWith(undefined))).toBe(true);
+    expect(usedOf(thread)).toEqual([[], [2], [2, 3]]);
+    expect(thread.jobs.filter(({ kind }) => kind === 'prepare')).toHaveLength(5);
+    expect(thread.ring.usedBytes).toBe(0);
+  });
+
+  it('take at most 16 MiB, keep their memory while it is read, and are not stored by a close', () =>
+    withTemporaryDirectory(async (path) => {
+      const thread = new SharedLog();
+      const waiting = Array.from({ length: 40 }, (_, i) => thread.share(largeEntry(i + 2)));
+      const [appending] = await withLog(path, { thread }, async ({ log }) => {
+        const running = log.append(LARGE.slice(0, 1));
+        log.prepare!(waiting);
+        thread.release(waiting);
+        expect(thread.ring.usedBytes).toBe(31 * 130 * 4096);
+        return [running];
+      });
+      await appending;
+      expect(thread.ring.usedBytes).toBe(0);
+      expect(await foundAt(path)).toHaveLength(1);
+    }));
+
+  it('are released and never acknowledged when the thread dies', () =>
+    withTemporaryDirectory(async (path) => {
+      const thread = new SharedLog();
+      const waiting = LARGE.slice(2).map((it) => thread.share(it));
+      await withLog(path, { thread }, async ({ log }) => {
+        await log.append(LARGE.slice(0, 1));
+        const appending = log.append(LARGE.slice(1, 2)).catch(() => undefined);
+        log.prepare!(waiting);
+        await Promise.all([thread.worker!.terminate(), appending]);
+        await expect(log.append(waiting)).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+        thread.release(waiting);
+      });
+      expect(thread.ring.usedBytes).toBe(0);
+      const found = await foundAt(path);
+      expect([1, 2]).toContain(found.length);
+      expect(found.every((entry, i) => sameEntry(entry, LARGE[i]))).toBe(true);
     }));
 });

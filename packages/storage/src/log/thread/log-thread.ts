@@ -10,10 +10,14 @@ import type { Entry } from '@queen-ts/raft';
 import type { FailureLatch } from '../../failure-latch.ts';
 import type { AppendBatch } from '../append-batch.ts';
 import type { TableGuard } from '../leveldb/table-guard.ts';
+import { POOLED_PAYLOAD_BYTES_MIN } from '../packing/packer.ts';
 import type { Job, JobRequest, JobResult } from './jobs.ts';
 
 /** Handing over a smaller append costs about as much as writing it, and adds two thread switches. */
 const APPEND_BYTES_MIN = 2048;
+
+/** The most bytes of entries that are compressed ahead of their append: twice what a leader has in flight. */
+const PREPARED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** How a log gets its thread. */
 export interface LogThreadOptions {
@@ -36,6 +40,8 @@ export class LogThread {
   readonly #appendBytesMin: number;
   readonly #ring: SharedRing | undefined;
   readonly #jobs = new Map<number, OpenJob>();
+  /** By index: the same entries as the thread keeps. Their payloads may have been released, and are not read. */
+  readonly #prepared = new Map<number, { readonly entry: Entry; readonly hasSegments: boolean }>();
   readonly #exited: Promise<void>;
   /** Set while the thread still guards its reads. */
   #guard: TableGuard | undefined;
@@ -74,6 +80,26 @@ export class LogThread {
     return sizeOf(entries) >= this.#appendBytesMin;
   }
 
+  /** Has the thread compress those entries that are large and in shared memory. See `LogStore.prepare`. */
+  prepare(entries: readonly Entry[], hasSegments: boolean): void {
+    const ring = this.#ring;
+    for (const entry of entries) {
+      const { term, index, type, head, payload } = entry;
+      if (payload.length < POOLED_PAYLOAD_BYTES_MIN || !ring?.contains(payload)) continue;
+      if (this.#prepared.get(index)?.entry === entry) continue;
+      const kept = Array.from(this.#prepared.values(), (it) => it.entry);
+      if (sizeOf([...kept, entry]) > PREPARED_BYTES_MAX) return;
+      this.#prepared.set(index, { entry, hasSegments });
+      const copy = { term, index, type, head: new Uint8Array(head), payload };
+      // Raft releases an entry that is replaced, while the pool may still be reading it.
+      ring.retain(payload);
+      const release = (): void => ring.release(payload);
+      // A failure is reported by the append that needs the result, or with the thread's.
+      const job = this.#run({ kind: 'prepare', entry: copy, hasSegments }, [copy.head.buffer]);
+      job.then(release, release);
+    }
+  }
+
   /** Runs `writeAppendBatch` on the thread, with a copy of what is not shared. The log's cache retains the rest meanwhile. */
   append(batch: AppendBatch): Promise<number> {
     const isShared = (bytes: Uint8Array): boolean => this.#ring?.contains(bytes) === true;
@@ -96,7 +122,9 @@ export class LogThread {
         payload: isShared(payload) ? payload : copyOf(payload),
       };
     });
-    return this.#run({ kind: 'append', batch: { ...batch, entries } }, [buffer]) as Promise<number>;
+    const prepared = this.#takePrepared(batch);
+    const job = { kind: 'append', batch: { ...batch, entries }, prepared } as const;
+    return this.#run(job, [buffer]) as Promise<number>;
   }
 
   /** See `ColdReader.readCold`. */
@@ -121,6 +149,18 @@ export class LogThread {
     await released.catch(() => undefined);
     await this.#worker.terminate();
     await this.#exited;
+  }
+
+  /** Returns the indexes at which the batch has the very entry that was prepared, and forgets all that it reaches. */
+  #takePrepared({ entries, hasSegments }: AppendBatch): number[] {
+    const valid: number[] = [];
+    for (const [index, it] of this.#prepared) {
+      const position = index - entries[0]!.index;
+      if (position >= entries.length) continue;
+      this.#prepared.delete(index);
+      if (it.entry === entries[position] && it.hasSegments === hasSegments) valid.push(index);
+    }
+    return valid;
   }
 
   /** Runs a job that can fail only with the thread, which the latch reports. */

@@ -13,7 +13,7 @@ import { UncheckedTables } from '../leveldb/table-guard.ts';
 import { shareLogDatabase } from '../log-database.ts';
 import type { LogLevel } from '../log-database.ts';
 import { Packer } from '../packing/packer.ts';
-import type { ContentHints } from '../packing/packer.ts';
+import type { ContentHints, PushCompressed } from '../packing/packer.ts';
 import { RecordReader } from '../record-reader.ts';
 import type { Job, JobRequest, JobResult } from './jobs.ts';
 
@@ -45,6 +45,8 @@ class LogService {
   readonly packer: Packer;
   readonly #tables: UncheckedTables;
   readonly #reader: RecordReader;
+  /** By index. The log bounds their size. */
+  readonly #prepared = new Map<number, Promise<PushCompressed>>();
   /** The newest read. Reads run one after another, so that the oldest ends first. */
   #reading: Promise<unknown> = Promise.resolve();
 
@@ -65,8 +67,10 @@ class LogService {
 
   run(job: Exclude<Job, { kind: 'open' }>): Promise<unknown> | void {
     switch (job.kind) {
+      case 'prepare':
+        return this.#prepare(job);
       case 'append':
-        return writeAppendBatch(this, job.batch);
+        return this.#append(job);
       case 'read': {
         const read = this.#reading.then(() => this.#read(job.ranges));
         this.#reading = read.catch(() => undefined);
@@ -77,10 +81,26 @@ class LogService {
       case 'tablesVerified':
         return this.#tables.all.forEach((table) => this.#tables.remove(table));
       case 'close':
-        return this.#reading.then(() => this.db.close());
+        return Promise.all([this.#reading, this.packer.idle]).then(() => this.db.close());
       default:
         return unreachable(job);
     }
+  }
+
+  async #prepare({ entry, hasSegments }: Extract<Job, { kind: 'prepare' }>): Promise<void> {
+    if (!this.packer.isForPool(entry)) return;
+    const compression = this.packer.compressPooled(entry, hasSegments);
+    this.#prepared.set(entry.index, compression);
+    await compression;
+  }
+
+  #append({ batch, prepared = [] }: Extract<Job, { kind: 'append' }>): Promise<number> {
+    const compressions = batch.entries.map(({ index }) =>
+      prepared.includes(index) ? this.#prepared.get(index) : undefined,
+    );
+    const lastIndex = batch.entries.at(-1)!.index;
+    for (const index of this.#prepared.keys()) if (index <= lastIndex) this.#prepared.delete(index);
+    return writeAppendBatch(this, batch, compressions);
   }
 
   async #read(ranges: Float64Array): Promise<Uint8Array> {
