@@ -1,9 +1,10 @@
-// The rate of each thread of which a node has only one. The thread runs in a real broker under the bulk load, and
+// The rate of each thread of which a node has only one. The thread runs in a real broker under the bulk or the entity load, and
 // stand-ins replace the others, so that it has a core to itself.
 
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { BrokerProcess } from '../broker-process.ts';
-import { someOf, whole } from '../options.ts';
+import { oneOf, someOf, whole } from '../options.ts';
 import { leaderOf, metricOf, raftStatusOf } from '../probes/node-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atLeast } from '../runner/figure.ts';
@@ -13,6 +14,8 @@ import { STOP_MS_MAX } from '../runner/stage.ts';
 import type { Stage } from '../runner/stage.ts';
 import { saturationName, SERIAL_THREADS } from '../runner/thread-costs.ts';
 import { until } from '../runner/timing.ts';
+import { LOADS } from '../saturation/control.ts';
+import type { Load } from '../saturation/control.ts';
 import { call, fill, measure, startNodes } from '../saturation/nodes.ts';
 import type { Use } from '../saturation/nodes.ts';
 import { costsOf } from './edge.ts';
@@ -22,11 +25,15 @@ const NO_PAYLOADS = { log: true, store: 'empty' } as const;
 /** The newest messages stay in the log, and the store does not hurry with those before them. */
 const UNMOVED_MESSAGES = 320_000;
 
+/** For each replay: how many times the duration of its checkpoint the leader records. */
+const RECORDED_CHECKPOINTS: Record<string, number> = { follower: 3, log: 1.5, store: 1.5 };
+
 const ENTRY_SIZE = 'messages per entry';
 const REAL_ENTRY_SIZE = `${ENTRY_SIZE}, real cluster`;
 
 interface Setup {
   readonly stage: Stage;
+  readonly load: Load;
   readonly only: readonly string[];
   readonly partitions: number;
   readonly rate: number;
@@ -38,7 +45,8 @@ export const benchmark = defineBenchmark({
   what: 'the rate of each serial thread when it is kept busy',
   options: {
     only: someOf(['leader', 'follower', 'log', 'store', 'peer']),
-    partitions: whole(100_000, 'partitions, each with a cursor'),
+    load: oneOf(LOADS, 'bulk, or entity: each message has a partition and an id of its own'),
+    partitions: whole(100_000, 'partitions, each with a cursor', 100),
     seconds: whole(15, 'length of the measurement of one thread'),
     rate: whole(
       0,
@@ -49,7 +57,7 @@ export const benchmark = defineBenchmark({
   quick: '--seconds=2 --partitions=1000 --only=leader,peer',
   measure: (run, options) =>
     run.fresh({
-      [saturationName(options.partitions, options.rate)]: async (stage) => {
+      [saturationName(options.partitions, options.rate, options.load)]: async (stage) => {
         const setup = { ...options, stage };
         if (options.rate === 0) return recordAndReplay(setup, 0);
         // Most of the cost at a low rate is per entry, so both sides need entries of the same size.
@@ -62,10 +70,11 @@ export const benchmark = defineBenchmark({
 
 /** Measures the leader, and then followers that get its entries. */
 async function recordAndReplay(setup: Setup, entryMs: number): Promise<Values> {
-  const { stage, only, rate } = setup;
+  const { stage, only, rate, load } = setup;
   const file = join(stage.folder(), 'entries');
   const [leader] = await startNodes(stage, [1], {
     ...NO_PAYLOADS,
+    load,
     clients: true,
     peers: { role: 'followers', file, entryMs },
   });
@@ -79,7 +88,7 @@ async function recordAndReplay(setup: Setup, entryMs: number): Promise<Values> {
   ] as const;
   for (const [name, thread, standIns] of replays.filter(([it]) => only.includes(it))) {
     const node = (
-      await startNodes(stage, [2], { ...standIns, peers: { role: 'leader', file } })
+      await startNodes(stage, [2], { ...standIns, load, peers: { role: 'leader', file } })
     )[0]!;
     await until('the first entry', async () => (await appliedIndexOf(node)) > 0);
     await call(node, 'run', rate);
@@ -87,7 +96,11 @@ async function recordAndReplay(setup: Setup, entryMs: number): Promise<Values> {
       name === 'store' && rate === 0
         ? await releaseStore(node, total)
         : { total, count: () => call(node, 'count') };
-    Object.assign(values, valuesOf(setup, thread, await measure([node], { ...setup, ...window })));
+    const hasCheckpoint = rate === 0;
+    Object.assign(
+      values,
+      valuesOf(setup, thread, await measure([node], { ...setup, ...window, hasCheckpoint })),
+    );
     await node.dispose();
   }
   return only.includes('peer') ? { ...values, ...(await peerThreads(setup, file, total)) } : values;
@@ -107,7 +120,7 @@ async function releaseStore(
 
 /** Three real peer threads, with sockets between them. */
 async function peerThreads(setup: Setup, file: string, total: number): Promise<Values> {
-  const nodes = await startNodes(setup.stage, [1, 2, 3], { core: file });
+  const nodes = await startNodes(setup.stage, [1, 2, 3], { load: setup.load, core: file });
   await call(nodes[0]!, 'run', setup.rate);
   const use = await measure(nodes, { ...setup, total, count: () => call(nodes[0]!, 'count') });
   await Promise.all(nodes.map((node) => node.dispose()));
@@ -117,13 +130,14 @@ async function peerThreads(setup: Setup, file: string, total: number): Promise<V
 /** The same load over HTTP, without stand-ins. */
 async function realCluster({
   stage,
+  load,
   partitions,
   rate,
   seconds,
   warmupSeconds,
 }: Setup): Promise<Record<string, number>> {
   const nodes = await leaderFirst(await stage.cluster(3, { QUEEN_HTTP_WORKERS: '1' }));
-  const flags = `--shape=bulk --prefill=tiny --pick=random --partitions=${partitions} --rate=${rate} --seconds=${seconds}`;
+  const flags = `--shape=${load} --prefill=tiny --pick=random --partitions=${partitions} --rate=${rate} --seconds=${seconds}`;
   const sampled: Promise<number>[] = [];
   const { costs, rate: reached } = await costsOf(
     loadOn(nodes, `${flags} --url=${nodes[0]!.url}`, warmupSeconds + 1),
@@ -150,10 +164,17 @@ async function leaderFirst(nodes: readonly BrokerProcess[]): Promise<BrokerProce
 }
 
 async function underLoad(setup: Setup, leader: BrokerProcess): Promise<Values> {
-  await fill(setup.stage, leader, setup.partitions);
+  await fill(setup.stage, leader, setup);
   const firstIndex = await appliedIndexOf(leader);
   await call(leader, 'run', setup.rate);
-  const use = await measure([leader], { ...setup, count: () => call(leader, 'count') });
+  const use = await measure([leader], {
+    ...setup,
+    count: () => call(leader, 'count'),
+    hasCheckpoint: setup.rate === 0,
+  });
+  // A replay may be faster, and must last as long as a checkpoint too.
+  const factor = Math.max(...setup.only.map((it) => RECORDED_CHECKPOINTS[it] ?? 0));
+  await delay(Math.max(0, 1000 * factor * use.checkpointSeconds - 1000 * use.seconds));
   const entrySize = (await call(leader, 'count')) / ((await appliedIndexOf(leader)) - firstIndex);
   return { ...valuesOf(setup, 'leader core', use), [ENTRY_SIZE]: entrySize };
 }
@@ -161,16 +182,24 @@ async function underLoad(setup: Setup, leader: BrokerProcess): Promise<Values> {
 function valuesOf(
   setup: Setup,
   thread: string,
-  { rate, costs, checkpoints }: Use,
+  { rate, costs, checkpoints, checkpointSeconds }: Use,
   node = 0,
 ): Values {
   const costUs = costs[node]![kindOf(thread)]!;
   return {
-    [`${thread} (1/s)`]: [rate, setup.rate === 0 ? atLeast(RATE_MIN) : undefined],
+    [`${thread} (1/s)`]: [
+      rate,
+      setup.rate === 0 && setup.load === 'bulk' ? atLeast(RATE_MIN) : undefined,
+    ],
     [`${thread} (µs)`]: costUs,
     [`${thread}, busy (%)`]: (rate * costUs) / 1e4,
     [`${thread}, whole process (µs)`]: costs[node]!['total']!,
     ...(thread.endsWith('core') && { [`${thread}, checkpoints`]: checkpoints }),
+    ...(setup.rate === 0 &&
+      !thread.endsWith('peer') && {
+        [`${thread}, whole checkpoints`]: [Math.sign(checkpointSeconds), atLeast(1)],
+        [`${thread}, checkpoint (s)`]: checkpointSeconds,
+      }),
   };
 }
 

@@ -24,8 +24,8 @@ export function edgeName(batch: number | string, partitions: number, setup: stri
 }
 
 /** The name of a `saturation` contestant. */
-export function saturationName(partitions: number, rate = 0): string {
-  const name = `${partitions.toLocaleString('en-US')} partitions`;
+export function saturationName(partitions: number, rate = 0, load = 'bulk'): string {
+  const name = `${load === 'bulk' ? '' : `${load} load, `}${partitions.toLocaleString('en-US')} partitions`;
   return rate === 0 ? name : `${name} at ${rate.toLocaleString('en-US')} a second`;
 }
 

@@ -1,18 +1,27 @@
-// Stands in for the HTTP workers and their clients. It sends the bulk load's commands to the core thread as a
-// worker does, but parses and builds only one push, and renders no response.
+// Stands in for the HTTP workers and their clients. It sends the load's commands to the core thread as a
+// worker does, but renders no response. For the bulk load, it parses and builds only one push.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { formatUuid } from '@queen-ts/base';
 import type { WriteCommand } from '@queen-ts/cluster';
-import { DEFAULT_TENANT, parsePop, parsePush, PUSH_GROUP } from '@queen-ts/protocol';
-import type { Id128, Outcome, PopCommand, PushCommand } from '@queen-ts/protocol';
-import { parseLeaseAcks, prebuildPush } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, parseAck, parsePop, parsePush, PUSH_GROUP } from '@queen-ts/protocol';
+import type { Id128, Outcome, PopCommand, PopOutcome, PushCommand } from '@queen-ts/protocol';
+import { parseLeaseAcks, prebuildPush, unpackPop } from '@queen-ts/protocol/internal';
 import { addBallast, Channel, EMPTY_REPORT, openRings, SystemRng } from '@queen-ts/server/internal';
 import type { ToCore, ToWorker, WorkerSettings } from '@queen-ts/server/internal';
 import { nowUs, PayloadMaker, randomBelow } from '../load/message.ts';
 import { inParallel, times } from '../runner/timing.ts';
-import { PUSH_MESSAGES, QUEUE, serveCalls } from './control.ts';
+import {
+  GROUP,
+  nameOf,
+  PAYLOAD_BYTES,
+  PUSH_MESSAGES,
+  QUEUE,
+  serveCalls,
+  standIns,
+} from './control.ts';
+import { entityAck, entityPushes } from './entities.ts';
 
 /** Enough to fill several entries, so that the core thread never waits for a request. */
 const PRODUCERS = 160;
@@ -33,11 +42,13 @@ const core = new Channel<ToCore, ToWorker>(parentPort!, {
   rings,
   borrows: true,
 });
+const isEntity = standIns().load === 'entity';
 const rng = new SystemRng();
 const counts = { partitions: 0, pushed: 0, acked: 0 };
 const pending = new Map<number, (outcome: Outcome) => void>();
 let lastId = 0;
 let hashKey: Uint32Array;
+let bulkTemplate: PushCommand | undefined;
 let isStopped = false;
 
 // The core thread would replace a worker that dies, and the benchmark would wait for ever.
@@ -64,7 +75,7 @@ function receive(message: ToWorker): void {
     core.send({ kind: 'report', report: EMPTY_REPORT, isRequested: true });
   if (message.kind === 'facts') ({ hashKey } = message.facts);
   if (message.kind !== 'result') return;
-  pending.get(message.id)!(message.value as Outcome);
+  pending.get(message.id)!(unpackPop(message.value) as Outcome);
   pending.delete(message.id);
 }
 
@@ -81,39 +92,57 @@ async function fill(partitions: number): Promise<number> {
   await inParallel(4, async () => {
     while (counts.partitions < end) {
       const count = Math.min(POP_MESSAGES, end - counts.partitions);
-      await push(parsed(times(count, () => itemOf(counts.partitions++, '0'))));
-      for (let left = count; left > 0;) left -= await consume(left, left);
+      await push(parsed(bodyOf(times(count, () => itemOf(counts.partitions++, '0')))));
+      for (let left = count; left > 0;) left -= await consume(left, left, ackLease);
     }
   });
   return counts.partitions;
 }
 
 function run(rate: number): number {
-  const payloads = new PayloadMaker(256);
-  const template = parsed(times(PUSH_MESSAGES, (i) => itemOf(0, payloads.make(i, nowUs()))));
+  const producers = isEntity
+    ? Math.min(PRODUCERS, Math.floor(counts.partitions / PUSH_MESSAGES))
+    : PRODUCERS;
+  const pushes = times(producers, (i) => {
+    if (!isEntity) return bulkPushes();
+    const nextBody = entityPushes(i, producers, counts.partitions);
+    return () => parsed(nextBody());
+  });
   const startMs = performance.now();
   let sent = 0;
-  void inParallel(PRODUCERS, async () => {
-    const text = Buffer.from(template.text);
+  void inParallel(producers, async (producer) => {
     while (!isStopped) {
       sent += PUSH_MESSAGES;
       if (rate > 0) await delay(Math.max(0, startMs + (1000 * sent) / rate - performance.now()));
       while (counts.pushed - counts.acked > BACKLOG_MAX) await delay(1);
-      text.write(
-        nameOf(randomBelow(counts.partitions)),
-        template.groupColumns[PUSH_GROUP.NAME_START]!,
-      );
-      await push({ ...template, text, idBase: mintIds() });
+      await push(pushes[producer]!());
       counts.pushed += PUSH_MESSAGES;
     }
   });
   void inParallel(CONSUMERS * (rate > 0 ? 1 : 3), async () => {
     while (!isStopped) {
-      const count = await consume(POP_MESSAGES, POP_MESSAGES / PUSH_MESSAGES);
+      const count = await (isEntity
+        ? consume(POP_MESSAGES, POP_MESSAGES, ackEach)
+        : consume(POP_MESSAGES, POP_MESSAGES / PUSH_MESSAGES, ackLease));
       counts.acked += count;
     }
   });
   return 0;
+}
+
+/** Returns a function that gives a producer's next push. */
+function bulkPushes(): () => PushCommand {
+  const payloads = new PayloadMaker(PAYLOAD_BYTES);
+  const items = (): string[] => times(PUSH_MESSAGES, (i) => itemOf(0, payloads.make(i, nowUs())));
+  const template = (bulkTemplate ??= parsed(bodyOf(items())));
+  const text = Buffer.from(template.text);
+  return () => {
+    text.write(
+      nameOf(randomBelow(counts.partitions)),
+      template.groupColumns[PUSH_GROUP.NAME_START]!,
+    );
+    return { ...template, text, idBase: mintIds() };
+  };
 }
 
 async function push(command: PushCommand): Promise<void> {
@@ -121,9 +150,13 @@ async function push(command: PushCommand): Promise<void> {
 }
 
 /** Pops and acks, and returns the number of messages. */
-async function consume(batch: number, partitions: number): Promise<number> {
+async function consume(
+  batch: number,
+  partitions: number,
+  ack: (pop: PopOutcome) => Promise<number>,
+): Promise<number> {
   const query: Record<string, string> = {
-    consumerGroup: 'g0',
+    consumerGroup: GROUP,
     subscriptionMode: 'all',
     batch: String(batch),
     partitions: String(partitions),
@@ -139,26 +172,37 @@ async function consume(batch: number, partitions: number): Promise<number> {
     'request',
     parsePop({ kind: 'queue', queue: QUEUE }, (name) => query[name], context),
   );
-  const { claims, leaseId } = expect('pop', await call(command));
-  if (claims.length === 0) return 0;
+  const pop = expect('pop', await call(command));
+  return pop.claims.length === 0 ? 0 : ack(pop);
+}
+
+async function ackEach(pop: PopOutcome): Promise<number> {
+  const { command } = expect(
+    'request',
+    parseAck(entityAck(pop), { hashKey, tenant: DEFAULT_TENANT }),
+  );
+  const { errors } = expect('ack', await call(command));
+  if (errors.some((error) => error !== 0)) throw new Error(`an ack failed: ${errors.join()}`);
+  return command.itemCount;
+}
+
+async function ackLease({ leaseId }: PopOutcome): Promise<number> {
   const leases = parseLeaseAcks(Buffer.from(`{"leases":[{"leaseId":"${formatUuid(leaseId)}"}]}`));
   const outcome = await call({ kind: 'ackLeases', leases, acceptsLate: false });
   return expect('ackLeases', outcome).queues[0]!.acked;
 }
 
-function parsed(items: readonly string[]): PushCommand {
+function parsed(body: Uint8Array): PushCommand {
   const context = { hashKey, mintIds, producerSub: null, tenant: DEFAULT_TENANT };
-  return prebuildPush(
-    expect('push', parsePush(Buffer.from(`{"items":[${items.join()}]}`), context)),
-  );
+  return prebuildPush(expect('push', parsePush(body, context)));
+}
+
+function bodyOf(items: readonly string[]): Uint8Array {
+  return Buffer.from(`{"items":[${items.join()}]}`);
 }
 
 function itemOf(partition: number, payload: string): string {
   return `{"queue":"${QUEUE}","partition":"${nameOf(partition)}","payload":${payload}}`;
-}
-
-function nameOf(partition: number): string {
-  return `p${String(partition).padStart(8, '0')}`;
 }
 
 function mintIds(): Id128 {

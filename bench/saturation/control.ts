@@ -2,8 +2,13 @@
 
 import { BroadcastChannel } from 'node:worker_threads';
 
+/** The shapes of the load tool that the stand-ins can play. */
+export const LOADS = ['bulk', 'entity'] as const;
+export type Load = (typeof LOADS)[number];
+
 /** The threads that stand-ins replace in one broker. */
 export interface StandIns {
+  readonly load: Load;
   /** The second HTTP worker generates the load itself. */
   readonly clients?: true;
   /** The log thread stores the size of each payload in place of its bytes. */
@@ -36,14 +41,29 @@ export interface Calls {
   /** Ends the load. */
   stop(): number;
   release(): number;
+  requestCheckpoint(): number;
+  /** The duration of a checkpoint that has begun and ended since that request; 0 if there is none. */
+  checkpointSeconds(): number;
 }
 
 /** The queue of the load. */
 export const QUEUE = 'bulk';
+export const GROUP = 'g0';
 export const PUSH_MESSAGES = 100;
+export const PAYLOAD_BYTES = 256;
+
+/** The name of a partition. All have the same length. */
+export function nameOf(partition: number): string {
+  return `p${String(partition).padStart(8, '0')}`;
+}
 
 /** The metric that counts a node's checkpoints. */
 export const CHECKPOINTS = 'queen_checkpoints_total{outcome="finished"}';
+
+/** What the benchmark has chosen for this broker. */
+export function standIns(): StandIns {
+  return JSON.parse(process.env['STAND_INS']!) as StandIns;
+}
 
 /** Opens this thread's end of the channel. */
 export function openChannel(): BroadcastChannel {

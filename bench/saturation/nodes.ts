@@ -12,10 +12,11 @@ import { membersOf, STOP_MS_MAX } from '../runner/stage.ts';
 import type { Stage } from '../runner/stage.ts';
 import { timeIsUp, until } from '../runner/timing.ts';
 import { CHECKPOINTS, QUEUE } from './control.ts';
-import type { Calls, StandIns } from './control.ts';
+import type { Calls, Load, StandIns } from './control.ts';
 
 const FILL_STEP = 100_000;
 const POLL_MS = 250;
+const LATE_SECONDS = 300;
 
 /** Calls a stand-in. */
 export async function call(node: BrokerProcess, name: keyof Calls, argument = 0): Promise<number> {
@@ -63,11 +64,16 @@ async function createDirectory(path: string, id: number): Promise<number> {
 }
 
 /** Creates the queue and its partitions on a leader. */
-export async function fill(stage: Stage, leader: BrokerProcess, partitions: number): Promise<void> {
+export async function fill(
+  stage: Stage,
+  leader: BrokerProcess,
+  { partitions, load }: { readonly partitions: number; readonly load: Load },
+): Promise<void> {
   await leader.healthy();
-  await stage
-    .connect(leader)
-    .request('POST', '/api/v1/configure', { queue: QUEUE, options: { dedupWindowSeconds: 0 } });
+  await stage.connect(leader).request('POST', '/api/v1/configure', {
+    queue: QUEUE,
+    options: load === 'bulk' ? { dedupWindowSeconds: 0 } : {},
+  });
   for (let count = 0; count < partitions;)
     count = await call(leader, 'fill', Math.min(FILL_STEP, partitions - count));
 }
@@ -80,39 +86,51 @@ export interface Window {
   readonly count: () => Promise<number>;
   /** The messages that there are. The warm-up takes at most a third of them. */
   readonly total?: number;
+  /** The first node begins a checkpoint with the measurement, which lasts at least until that has ended or no messages are left. */
+  readonly hasCheckpoint?: boolean;
 }
 
 /** What a measurement found. */
 export interface Use {
   /** Messages per second. */
   readonly rate: number;
+  readonly seconds: number;
   /** For each node: microseconds of CPU time per message, by kind of thread. */
   readonly costs: readonly Record<string, number>[];
   /** How many the first node has finished meanwhile. */
   readonly checkpoints: number;
+  /** The duration of one that lay wholly in the measurement, if that was asked for; else 0. */
+  readonly checkpointSeconds: number;
 }
 
 /** Measures nodes whose load is running. */
 export async function measure(
   nodes: readonly BrokerProcess[],
-  { warmupSeconds, seconds, count, total = Infinity }: Window,
+  { warmupSeconds, seconds, count, total = Infinity, hasCheckpoint = false }: Window,
 ): Promise<Use> {
   const sample = async (
     after: number,
     from: number,
     to: number,
+    isPending = async (): Promise<boolean> => false,
   ): Promise<[messages: number, ms: number, used: Use['costs']]> => {
     const isOver = timeIsUp(after);
-    const isLate = timeIsUp(after + 60);
+    const isLate = timeIsUp(after + LATE_SECONDS);
     let messages = await count();
-    for (; messages < to && (!isOver() || messages <= from) && !isLate(); messages = await count())
+    const goesOn = async (): Promise<boolean> => !isOver() || messages <= from || isPending();
+    for (; messages < to && (await goesOn()) && !isLate(); messages = await count())
       await delay(POLL_MS);
     return [messages, performance.now(), nodes.map(({ pid }) => threadUse(pid!))];
   };
   await until('the first messages', async () => (await count()) > 0, STOP_MS_MAX);
   const [first, startMs, before] = await sample(warmupSeconds, 0, total / 3);
   const earlier = await checkpointsOf(nodes[0]!);
-  const [last, endMs, after] = await sample(seconds, first, total * 0.9);
+  if (hasCheckpoint) await call(nodes[0]!, 'requestCheckpoint');
+  const wholeCheckpoint = async (): Promise<number> =>
+    hasCheckpoint ? call(nodes[0]!, 'checkpointSeconds') : 0;
+  const isPending = async (): Promise<boolean> => hasCheckpoint && (await wholeCheckpoint()) === 0;
+  const [last, endMs, after] = await sample(seconds, first, total * 0.9, isPending);
+  const checkpointSeconds = await wholeCheckpoint();
   if (last === first) throw new Error('no messages were left to measure: raise --seconds');
   const costs = after.map((used, i) =>
     Object.fromEntries(
@@ -123,7 +141,13 @@ export async function measure(
     ),
   );
   const checkpoints = (await checkpointsOf(nodes[0]!)) - earlier;
-  return { rate: ((last - first) * 1000) / (endMs - startMs), costs, checkpoints };
+  return {
+    rate: ((last - first) * 1000) / (endMs - startMs),
+    seconds: (endMs - startMs) / 1000,
+    costs,
+    checkpoints,
+    checkpointSeconds,
+  };
 }
 
 function checkpointsOf(node: BrokerProcess): Promise<number> {

@@ -1,12 +1,9 @@
 // Runs first on every thread of a broker, and puts the stand-ins in place.
 
 import { isMainThread, threadName, workerData } from 'node:worker_threads';
-import { openChannel, serveCalls } from './control.ts';
-import type { StandIns } from './control.ts';
+import { openChannel, serveCalls, standIns } from './control.ts';
 
-const { clients, core, log, store, peers, incarnation } = JSON.parse(
-  process.env['STAND_INS']!,
-) as StandIns;
+const { clients, core, log, store, peers, incarnation } = standIns();
 
 /** Awaiting it keeps the thread's own entry point from running. */
 const NEVER = new Promise(() => {});
@@ -19,6 +16,7 @@ if (isMainThread) {
     await (await import('./core.ts')).playCore(core, incarnation);
     await NEVER;
   }
+  (await import('./checkpoints.ts')).serveCheckpoints();
 } else if (threadName === 'edge' && clients && (workerData as { thread: number }).thread === 2) {
   await import('./clients.ts');
   await NEVER;

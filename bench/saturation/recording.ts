@@ -1,58 +1,91 @@
 // Records a leader's entries without the messages of the load, and replays them to a follower with other such messages.
 
-import { openSync, readFileSync, writeSync } from 'node:fs';
+import { fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
 import type { SharedRing } from '@queen-ts/base/internal';
 import { appendBlocksOf } from '@queen-ts/protocol/internal';
 import type { AppendReply, Entry, Message, NodeId } from '@queen-ts/raft';
 import { nowUs, PayloadMaker, randomBelow } from '../load/message.ts';
 import { times } from '../runner/timing.ts';
-import { PUSH_MESSAGES, serveCalls } from './control.ts';
+import { PAYLOAD_BYTES, PUSH_MESSAGES, serveCalls, standIns } from './control.ts';
 
 /** The most that a leader has in flight. */
 const WINDOW_ENTRIES = 8;
 const HEARTBEAT_MS = 100;
-/** Smaller blocks are those of the fill. */
-const BLOCK_BYTES_MIN = 8192;
 
-/** The recorded start of a large block. It includes the header, which a follower checks. */
+/** The recorded start of a bulk block. It includes the header, which a follower checks. */
 const KEPT_BYTES = 128;
 
+/** The blocks of each load: their least size, which those of the fill lack, their messages, and the bytes at their end that are not recorded. */
+const BLOCKS = {
+  bulk: { bytesMin: 8192, messages: PUSH_MESSAGES, omitted: (size: number) => size - KEPT_BYTES },
+  entity: { bytesMin: PAYLOAD_BYTES, messages: 1, omitted: () => PAYLOAD_BYTES },
+};
+
+/** In the file, each follows two words: its size, and the number of its messages. */
 interface Recorded extends Omit<Entry, 'payload'> {
   readonly payloadBytes: number;
-  /** The recorded parts of the payload, by position. One large block lies between each two. */
-  readonly kept: ReadonlyMap<number, Uint8Array>;
+  /** The recorded parts of the payload, and the start and end of each. */
+  readonly kept: Uint8Array;
+  readonly ranges: Uint32Array;
 }
 
 /** Returns a function that appends each new entry to a file. */
 export function recorder(file: string): (entry: Entry) => void {
   const fd = openSync(file, 'w');
+  const { bytesMin, messages, omitted } = BLOCKS[standIns().load];
   let lastIndex = 0;
   return ({ payload, ...entry }) => {
     if (entry.index <= lastIndex) return;
     lastIndex = entry.index;
-    const kept = new Map<number, Uint8Array>();
-    let at = 0;
-    for (const block of entry.type === 'command'
-      ? appendBlocksOf(entry.head, BLOCK_BYTES_MIN)
-      : []) {
-      kept.set(at, payload.subarray(at, block.from + KEPT_BYTES));
-      at = block.toExclusive;
-    }
-    kept.set(at, payload.subarray(at));
-    const bytes = serialize({ ...entry, kept, payloadBytes: payload.length } satisfies Recorded);
-    writeSync(fd, Buffer.concat([new Uint8Array(Uint32Array.of(bytes.length).buffer), bytes]));
+    const blocks = entry.type === 'command' ? appendBlocksOf(entry.head, bytesMin) : [];
+    const cuts = [0];
+    for (const { from, toExclusive } of blocks)
+      cuts.push(toExclusive - omitted(toExclusive - from), toExclusive);
+    const ranges = Uint32Array.from([...cuts, payload.length]);
+    const kept = Buffer.concat(
+      times(ranges.length / 2, (i) => payload.subarray(ranges[2 * i], ranges[2 * i + 1])),
+    );
+    const bytes = serialize({
+      ...entry,
+      kept,
+      ranges,
+      payloadBytes: payload.length,
+    } satisfies Recorded);
+    const words = Uint32Array.of(bytes.length, blocks.length * messages);
+    writeSync(fd, Buffer.concat([new Uint8Array(words.buffer), bytes]));
   };
 }
 
-function* read(file: string): Generator<Recorded> {
-  const bytes = readFileSync(file);
-  for (let at = 4; at < bytes.length; at += 4) {
-    const end = at + bytes.readUInt32LE(at - 4);
-    // The leader was killed, perhaps in a write.
-    if (end > bytes.length) return;
-    yield deserialize(bytes.subarray(at, end)) as Recorded;
-    at = end;
+/** A recording, whose entries are read when they are needed: that of the entity load has gigabytes. */
+class Recording {
+  /** By index: the messages up to that entry. */
+  readonly counts = [0];
+  readonly #ends = [0];
+  readonly #fd: number;
+
+  constructor(file: string) {
+    this.#fd = openSync(file, 'r');
+    const { size } = fstatSync(this.#fd);
+    const words = new Uint32Array(2);
+    for (let at = 0; readSync(this.#fd, words, 0, words.byteLength, at) === words.byteLength;) {
+      at += words.byteLength + words[0]!;
+      // The leader was killed, perhaps in a write.
+      if (at > size) break;
+      this.#ends.push(at);
+      this.counts.push(this.counts.at(-1)! + words[1]!);
+    }
+  }
+
+  get lastIndex(): number {
+    return this.#ends.length - 1;
+  }
+
+  read(index: number): Recorded {
+    const from = this.#ends[index - 1]! + 8;
+    const bytes = Buffer.allocUnsafe(this.#ends[index]! - from);
+    readSync(this.#fd, bytes, 0, bytes.length, from);
+    return deserialize(bytes) as Recorded;
   }
 }
 
@@ -66,24 +99,21 @@ interface ReplayParts {
 /** Plays node 1 as the leader of node 2. */
 export class Replay {
   readonly #parts: ReplayParts;
-  readonly #entries: readonly Recorded[];
-  /** By index: the messages up to that entry. */
-  readonly #counts = [0];
+  readonly #recording: Recording;
   readonly #payloads: Buffer;
   readonly #header: Pick<Message, 'from' | 'to' | 'term' | 'incarnation'>;
   #sentIndex = 0;
+  #sentTerm = 0;
   #ackedIndex = 0;
   /** How many messages may have been sent by now. */
   #allowed = (): number => 0;
 
   constructor(parts: ReplayParts) {
     this.#parts = parts;
-    this.#entries = [...read(parts.file)];
-    for (const { kept } of this.#entries)
-      this.#counts.push(this.#counts.at(-1)! + (kept.size - 1) * PUSH_MESSAGES);
-    const maker = new PayloadMaker(256);
+    this.#recording = new Recording(parts.file);
+    const maker = new PayloadMaker(PAYLOAD_BYTES);
     this.#payloads = Buffer.from(times(32_768, (i) => maker.make(i, nowUs())).join(''));
-    const { term } = this.#entries.at(-1)!;
+    const { term } = this.#recording.read(this.#recording.lastIndex);
     this.#header = { from: 1 as NodeId, to: 2 as NodeId, term, incarnation: parts.incarnation };
   }
 
@@ -103,9 +133,9 @@ export class Replay {
             : (rate * (performance.now() - (startMs ??= performance.now()))) / 1000;
         return 0;
       },
-      count: () => this.#counts[this.#ackedIndex]!,
-      countAt: (index) => this.#counts[index]!,
-      stop: () => ((this.#allowed = () => 0), this.#counts[this.#sentIndex]!),
+      count: () => this.#recording.counts[this.#ackedIndex]!,
+      countAt: (index) => this.#recording.counts[index]!,
+      stop: () => ((this.#allowed = () => 0), this.#recording.counts[this.#sentIndex]!),
     });
   }
 
@@ -117,17 +147,19 @@ export class Replay {
 
   #send(): void {
     const { ring, deliver } = this.#parts;
-    const lastIndex = Math.min(this.#entries.length, this.#ackedIndex + WINDOW_ENTRIES);
+    const lastIndex = Math.min(this.#recording.lastIndex, this.#ackedIndex + WINDOW_ENTRIES);
     for (; this.#sentIndex < lastIndex; this.#sentIndex += 1) {
       const prevIndex = this.#sentIndex;
-      const count = this.#counts[prevIndex + 1]!;
+      const count = this.#recording.counts[prevIndex + 1]!;
       if (count > 0 && count > this.#allowed()) return;
-      const { payloadBytes, kept, ...entry } = this.#entries[prevIndex]!;
+      const { payloadBytes, kept, ranges, ...entry } = this.#recording.read(prevIndex + 1);
       const from = randomBelow(this.#payloads.length - payloadBytes);
       const bytes = this.#payloads.subarray(from, from + payloadBytes);
       const payload = ring.copyOf(bytes) ?? new Uint8Array(bytes);
-      for (const [at, part] of kept) payload.set(part, at);
-      const prevTerm = this.#entries[prevIndex - 1]?.term ?? 0;
+      for (let i = 0, at = 0; i < ranges.length; i += 2)
+        payload.set(kept.subarray(at, (at += ranges[i + 1]! - ranges[i]!)), ranges[i]);
+      const prevTerm = this.#sentTerm;
+      this.#sentTerm = entry.term;
       const entries = [{ ...entry, payload }];
       deliver({
         kind: 'append',
