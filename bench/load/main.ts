@@ -8,6 +8,7 @@ import { flagsOf } from '../options.ts';
 import { processUse } from '../probes/process-use.ts';
 import { readToolOptions } from '../tool-options.ts';
 import { trustAuthority } from '../http/trust.ts';
+import { watchMembers } from './member-use.ts';
 import { LOAD_OPTIONS, readOptions } from './options.ts';
 import { htmlReport } from './report-html.ts';
 import { formatResult, liveLine } from './report-text.ts';
@@ -36,6 +37,7 @@ async function main(): Promise<number> {
   });
   const isTerminal = process.stderr.isTTY;
   const result = await runLoad(options, {
+    watch: watchMembers,
     onSecond: (second) => {
       process.stderr.write(isTerminal ? `\r${liveLine(second)}\u001B[K` : `${liveLine(second)}\n`);
     },

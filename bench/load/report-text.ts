@@ -1,5 +1,6 @@
 // The result of a run for the terminal.
 
+import { limitOf, percent } from './limit.ts';
 import { OPERATIONS } from './recorder.ts';
 import type { LatencySummary } from './recorder.ts';
 import type { LoadResult, Second } from './result.ts';
@@ -45,6 +46,7 @@ export function formatResult(result: LoadResult): string {
         `${whole(memoryBytes / 1e6)} MB resident`,
     );
   }
+  lines.push(...memberLines(result));
   for (const [what, count] of Object.entries(errors)) lines.push(`errors: ${what}: ${count}`);
   const { expected, lost, duplicates, outOfOrder, gaps, inDoubt } = verification;
   lines.push(
@@ -63,6 +65,19 @@ export function formatResult(result: LoadResult): string {
 /** Whether a generator thread was nearly always busy, in which case the cluster may be faster than measured. */
 export function isGeneratorBound({ generator }: Pick<LoadResult, 'generator'>): boolean {
   return generator.busiestThread > GENERATOR_BOUND;
+}
+
+function memberLines(result: LoadResult): string[] {
+  const { members } = result;
+  if (members.length === 0) return [];
+  const kinds = Object.keys(members[0]!.threads);
+  const rows = members.map(({ url, leader, threads, cores, writing, writeMs }) => {
+    const shares = Object.values(threads).map(({ run }) => percent(run));
+    const cells = [...shares, cores.toFixed(2), percent(writing), ms(writeMs)];
+    return `${row(leader ? 'leader' : 'follower', ...cells)}  ${url}`;
+  });
+  const head = row('busy', ...kinds, 'cores', 'writing', 'write ms');
+  return ['', head, ...rows, `limit: ${limitOf(result, members)}`];
 }
 
 function row(name: string, ...cells: readonly string[]): string {

@@ -1,5 +1,6 @@
 // The result of a load, as `--json` writes it.
 
+import type { MemberUse } from './member-use.ts';
 import type { LoadOptions } from './options.ts';
 import type { LatencySummary, Operation } from './recorder.ts';
 import type { Verification } from './verify.ts';
@@ -34,6 +35,8 @@ export interface LoadResult extends Responses {
   /** What the processes in `--pids` used. A message counts once for its push, pop and ack. */
   readonly cluster:
     Record<'cpuSeconds' | 'cpuSecondsPerMillion' | 'memoryBytes', number> | undefined;
+  /** The members of `--url` whose metrics show their threads. Only the command measures them. */
+  readonly members: readonly MemberUse[];
   readonly verification: Verification;
   /** The queues that were kept, or could not be deleted. */
   readonly leftQueues: readonly string[];

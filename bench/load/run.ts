@@ -5,6 +5,7 @@ import { processUse } from '../probes/process-use.ts';
 import { sumOf } from '../runner/statistics.ts';
 import { hasSettled } from '../runner/timing.ts';
 import { readAll } from './consumer.ts';
+import type { watchMembers } from './member-use.ts';
 import type { LoadOptions } from './options.ts';
 import { deleteQueues, prepareQueue } from './queue-setup.ts';
 import type { LoadResult } from './result.ts';
@@ -17,6 +18,7 @@ import { verify } from './verify.ts';
 /** Variations of a run. */
 interface RunOptions {
   readonly onSecond?: OnSecond;
+  readonly watch?: typeof watchMembers;
   /** The result of {@link prepareQueue}, if the caller has called it. */
   readonly queue?: string | undefined;
   /** The number of messages to store before any consumer starts. The run then measures their consumption. */
@@ -27,6 +29,7 @@ interface RunOptions {
 export async function runLoad(load: LoadOptions, options: RunOptions = {}): Promise<LoadResult> {
   const { onSecond, backlog, queue = await prepareQueue(load) } = options;
   const threads = new Threads(load, queue);
+  let endWatch: Awaited<ReturnType<typeof watchMembers>> | undefined;
   try {
     // The clock starts when the threads have loaded their code and prepared their payloads.
     await threads.call('sample');
@@ -44,12 +47,13 @@ export async function runLoad(load: LoadOptions, options: RunOptions = {}): Prom
     const consuming = threads.call('consume').then((it) => it.flat());
     const isDrained = hasSettled(consuming);
     if (backlog === undefined) await timeline.follow(load.warmupSeconds, false);
+    endWatch = await options.watch?.(load.urls);
     const summarize = startMeasuring(load, timeline, threads);
     if (backlog === undefined) await timeline.follow(load.seconds, true);
     while (timeline.measured.messages.acked < stored * load.groups && !isDrained()) {
       await timeline.follow(1, true);
     }
-    const summary = summarize();
+    const summary = { ...summarize(), members: (await endWatch?.()) ?? [] };
 
     const pushed = await stopProducers();
     const received = await timeline.until(threads.call('drain').then(() => consuming));
@@ -63,6 +67,7 @@ export async function runLoad(load: LoadOptions, options: RunOptions = {}): Prom
     });
     return { ...summary, verification, leftQueues: await deleteQueues(load, queue) };
   } finally {
+    await endWatch?.();
     await threads.end();
   }
 }
@@ -80,7 +85,7 @@ function startMeasuring(
   load: LoadOptions,
   timeline: Timeline,
   threads: Threads,
-): () => Omit<LoadResult, 'verification' | 'leftQueues'> {
+): () => Omit<LoadResult, 'members' | 'verification' | 'leftQueues'> {
   const [startedAt, fromMs] = [new Date().toISOString(), performance.now()];
   const [clusterBefore, generatorBefore] = [processUse(load.pids), threads.cpuUs];
   return () => {

@@ -1,7 +1,8 @@
-// The process metrics of prom-client: CPU, memory, open files, event loop and garbage collection.
+// The metrics of the process: CPU, threads, memory, open files, event loop and garbage collection.
 
 import { collectDefaultMetrics } from 'prom-client';
 import type { Registry } from 'prom-client';
+import { addThreads } from './threads.ts';
 
 /** Gauges, although Prometheus reserves `_total` for counters. Each is the sum of the family without it. */
 const MISNAMED = ['handles', 'requests', 'resources'].map((it) => `nodejs_active_${it}_total`);
@@ -9,5 +10,6 @@ const MISNAMED = ['handles', 'requests', 'resources'].map((it) => `nodejs_active
 /** Adds the families. The misnamed ones are released, so they go only on request. */
 export function addRuntime(registry: Registry, hasLegacyNames = true): void {
   collectDefaultMetrics({ register: registry });
+  addThreads(registry);
   if (!hasLegacyNames) for (const name of MISNAMED) registry.removeSingleMetric(name);
 }

@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { limitOf } from './limit.ts';
+
+const IDLE = { run: 0.2, wait: 0.01 };
+
+it.each([
+  [{ rate: 1000 }, 'none below --rate. The busiest is the core thread of a'],
+  [{ rate: 2000, log: { run: 0.9, wait: 0 } }, 'the log thread of b, which runs 90 %'],
+  [{ log: { run: 0.4, wait: 0.5 } }, 'the cores: the log thread of b waits for one 50 %'],
+  [{ busiestThread: 0.95 }, 'the generator'],
+  [{ replicationMs: 30 }, 'the link from the leader to the followers, at 80 Mbit/s'],
+  [{ replicationMs: 30, writeMs: 14 }, 'the log writes of b'],
+  [{ p50: 60 }, 'the way from the generator'],
+])('names the limit of %j', (given, text) => {
+  const { rate = 0, log = IDLE, busiestThread = 0.3 } = given;
+  const { replicationMs = 3, writeMs = 1, p50 = 6 } = given;
+  const leader = { megabytesPerSecond: 10, replicationMs, pushMs: 5 };
+  const members = [
+    { url: 'a', threads: { core: IDLE }, writeMs: 1, leader },
+    { url: 'b', threads: { core: IDLE, log }, writeMs },
+  ];
+  const result = {
+    options: { rate },
+    pushedPerSecond: 1000,
+    generator: { busiestThread },
+    latencies: { push: { p50 } },
+  };
+  expect(limitOf(result, members)).toContain(text);
+});

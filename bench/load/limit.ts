@@ -1,0 +1,67 @@
+// Names what limits a load, from the use of the members' threads and from where a push spends its time.
+
+import type { MemberUse } from './member-use.ts';
+import type { LoadResult } from './result.ts';
+
+/** A thread that runs or is ready to run for this share of the time is full. */
+const FULL = 0.85;
+/** A thread that waits for a core for this share of the time is held back by other threads. */
+const STARVED = 0.25;
+const RATE_REACHED = 0.97;
+
+type Measured = Pick<LoadResult, 'pushedPerSecond' | 'generator' | 'latencies'> & {
+  readonly options: Pick<LoadResult['options'], 'rate'>;
+};
+
+/** Returns one sentence. `members` is not empty. */
+export function limitOf(result: Measured, members: readonly MemberUse[]): string {
+  const threads = members.flatMap(({ url, threads: all }) =>
+    Object.entries(all).map(([kind, it]) => ({ ...it, url, name: `the ${kind} thread of ${url}` })),
+  );
+  const busiest = highest(threads, ({ run }) => run);
+  const starved = highest(threads, ({ wait }) => wait);
+  const busy = `${busiest.name}, which runs ${percent(busiest.run)} of the time`;
+  const { rate } = result.options;
+  if (rate > 0 && result.pushedPerSecond >= RATE_REACHED * rate)
+    return `none below --rate. The busiest is ${busy}`;
+  if (busiest.run + busiest.wait >= FULL && busiest.wait < STARVED) return busy;
+  if (starved.wait >= STARVED)
+    return `the cores: ${starved.name} waits for one ${percent(starved.wait)} of the time`;
+  if (result.generator.busiestThread >= FULL) return 'the generator: raise --processes';
+  return longestWait(result, members);
+}
+
+/** No thread is full, so the rate is the pushes in flight divided by the time that each takes. */
+function longestWait({ options, latencies }: Measured, members: readonly MemberUse[]): string {
+  const leading = members.find(({ leader }) => leader !== undefined);
+  if (leading?.leader === undefined) return 'no thread of these members: list the leader in --url';
+  const { replicationMs, pushMs, megabytesPerSecond } = leading.leader;
+  const followers = members.filter((it) => it !== leading);
+  // A commit needs the leader's disk and the faster follower's.
+  const follower = followers.toSorted((a, b) => a.writeMs - b.writeMs)[0] ?? leading;
+  const writer = highest([leading, follower], ({ writeMs }) => writeMs);
+  const waits = [
+    {
+      // An entry waits for the running write, and then for its own.
+      ms: replicationMs - 2 * follower.writeMs,
+      what: `the link from the leader to the followers, at ${(8 * megabytesPerSecond).toFixed(0)} Mbit/s to each`,
+    },
+    { ms: 2 * writer.writeMs, what: `the log writes of ${writer.url}` },
+    {
+      // With a rate that is not reached, latency includes the time since the push was due.
+      ms: options.rate > 0 ? 0 : latencies.push.p50 - pushMs,
+      what: 'the way from the generator to the leader and back',
+    },
+  ];
+  const { ms, what } = highest(waits, (it) => it.ms);
+  return `${what}: a push waits ${ms.toFixed(1)} ms there, and no thread is full. Raise --producers to see whether that is latency or capacity`;
+}
+
+function highest<T>(all: readonly T[], valueOf: (it: T) => number): T {
+  return all.reduce((best, it) => (valueOf(it) > valueOf(best) ? it : best));
+}
+
+/** A share as a percentage. */
+export function percent(share: number): string {
+  return `${(100 * share).toFixed(0)} %`;
+}
