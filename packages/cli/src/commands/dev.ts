@@ -49,7 +49,7 @@ Next, save this as hello.mjs and run \`node hello.mjs\`:
   import { Queen } from 'queen-ts';
 
   const queen = new Queen('${url}');
-  await queen.queue('hello').push([{ data: { text: 'Hello, Queen' } }]);
+  await queen.queue('hello').send({ text: 'Hello, Queen' });
   await queen.queue('hello').each().consume(async (message) => console.log(message.data));
 
 The console is at ${url}, and the HTTP API is described at ${url}/docs.
