@@ -175,3 +175,30 @@ it('sums the time of appends, and not the time between them', async () => {
   }
   expect(driver.appendUsTotal).toBe(600);
 });
+
+it('announces the entries that wait behind a running append, and none when the log is idle', async () => {
+  const [running, waiting] = [1, 2].map((index) => [{ index, head: [], payload: [] }]);
+  const batches = [{ ...NO_WORK, entries: running, persistUpTo: { index: 1, term: 1 } }];
+  const raft = {
+    hasReady: () => batches.length > 0,
+    ready: () => batches[0],
+    advance: () => batches.shift(),
+    persisted: () => {},
+    waitingEntries: waiting,
+  };
+  const calls: unknown[] = [];
+  const log = {
+    append: async (entries: unknown) => calls.push(['append', entries]),
+    prepare: (entries: unknown) => calls.push(['prepare', entries]),
+  };
+  const parts = { raft, log, versions, clock: { monotonicUs: () => 0 } };
+  const events = { persisted: () => {} } as unknown as RaftDriverEvents;
+  const driver = new RaftDriver(parts as unknown as RaftDriverParts, events);
+  driver.pump();
+  await driver.settled();
+  driver.pump();
+  expect(calls).toEqual([
+    ['append', running],
+    ['prepare', waiting],
+  ]);
+});
