@@ -26,7 +26,10 @@ const NO_PAYLOADS = { log: true, store: 'empty' } as const;
 const UNMOVED_MESSAGES = 320_000;
 
 /** For each replay: how many times the duration of its checkpoint the leader records. */
-const RECORDED_CHECKPOINTS: Record<string, number> = { follower: 3, log: 1.5, store: 1.5 };
+const RECORDED_CHECKPOINTS: Record<string, number> = { follower: 4, log: 1.5, store: 1.5 };
+
+/** The follower has replayed the fill, and a longer warm-up would use up the entries. */
+const FOLLOWER_WARMUP_SECONDS = 2;
 
 const ENTRY_SIZE = 'messages per entry';
 const REAL_ENTRY_SIZE = `${ENTRY_SIZE}, real cluster`;
@@ -97,9 +100,18 @@ async function recordAndReplay(setup: Setup, entryMs: number): Promise<Values> {
         ? await releaseStore(node, total)
         : { total, count: () => call(node, 'count') };
     const hasCheckpoint = rate === 0;
+    const isFast = name === 'follower' && rate === 0;
+    const warmupSeconds = Math.min(
+      setup.warmupSeconds,
+      isFast ? FOLLOWER_WARMUP_SECONDS : Infinity,
+    );
     Object.assign(
       values,
-      valuesOf(setup, thread, await measure([node], { ...setup, ...window, hasCheckpoint })),
+      valuesOf(
+        setup,
+        thread,
+        await measure([node], { ...setup, ...window, hasCheckpoint, warmupSeconds }),
+      ),
     );
     await node.dispose();
   }

@@ -8,6 +8,9 @@ interface Job {
   readonly status: { readonly durationUs: number; readonly ageUs: number | undefined };
   committed(entry: { readonly index: number }): void;
   request(index: number): void;
+  suspend(): Promise<void>;
+  /** A private field, by its name in the bundle. */
+  $isSuspended: boolean;
 }
 
 /** Call it on the core thread, before the broker is loaded. */
@@ -34,9 +37,11 @@ export function serveCheckpoints(): void {
     },
   });
   serveCalls({
-    requestCheckpoint() {
+    async requestCheckpoint() {
       if (newest === undefined) throw new Error('the bundle has no class CheckpointJob');
-      // A checkpoint that is running may cover the newest entry, but not the next.
+      // This drops a checkpoint that is running, for which the new one would have to wait.
+      await newest.job.suspend();
+      newest.job.$isSuspended = false;
       newest.job.request(newest.index + 1);
       return (requestedMs = performance.now());
     },

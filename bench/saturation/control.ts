@@ -41,7 +41,7 @@ export interface Calls {
   /** Ends the load. */
   stop(): number;
   release(): number;
-  requestCheckpoint(): number;
+  requestCheckpoint(): Promise<number>;
   /** The duration of a checkpoint that has begun and ended since that request; 0 if there is none. */
   checkpointSeconds(): number;
 }
