@@ -35,6 +35,7 @@ class Run {
   /** By partition, the jobs whose messages are not settled. */
   readonly #lines = Object.fromEntries(PARTITIONS.map((it) => [it, []]));
   #count = 0;
+  #lastFollowUp = [];
 
   constructor(seed: number) {
     this.#dice = new Dice(seed, 1);
@@ -88,9 +89,10 @@ class Run {
 
   followUp(): void {
     const job = this.#newJob({ partition: 'a', key: 'k', isTolerant: true });
-    this.#plan(
-      jobsCommand([{ ...this.#itemOf(job), key: 'k', followUp: true }], this.#driver.mintId()),
-    );
+    // The previous submit is repeated after this one, and changes nothing.
+    const items = [{ ...this.#itemOf(job), key: 'k', followUp: true }, ...this.#lastFollowUp];
+    for (const item of items) this.#plan(jobsCommand([item], this.#driver.mintId()));
+    this.#lastFollowUp = items.slice(0, 1);
     const last = this.#jobs.findLast((it) => it.key && isOpen(it));
     if (last?.isHeld) last.payload = job.id;
     else this.#add(Object.assign(job, { blockers: last ? [last] : [] }));

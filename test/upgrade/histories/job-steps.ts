@@ -82,7 +82,8 @@ function fillPipelines(driver: EngineDriver): void {
       ...holder,
     });
   }
-  submit([{ queue: 'steps.ordered', key: 'k', followUp: true }]);
+  for (const id of ['follows', 'merged'])
+    submit([{ queue: 'steps.ordered', id, key: 'k', followUp: true }]);
   for (const id of ['shared', 'retried']) fail(`children.${id}`);
   for (let left = 20; left > 0; left -= 1) driver.cycle(() => driver.engine.planDue());
   plan(driver, { kind: 'retryJob', id: 'retried', dependents: true });

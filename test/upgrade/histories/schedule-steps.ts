@@ -12,17 +12,21 @@ import {
 import { parseSchedule } from '@queen-ts/protocol/internal';
 import { plan } from './feature-steps.ts';
 
-/** Leaves a schedule that will fire and a paused one, and deletes a third. */
+/** Leaves a schedule that will fire, a paused one and one of jobs, and deletes another. */
 export function fillSchedules(driver: EngineDriver): void {
   const body = { queue: 'scheduled', everyMs: 60_000, headers: { h: 'größe' }, payload: '😀' };
-  const definition = parseSchedule(encodeUtf8(JSON.stringify(body)), {
-    tenant: DEFAULT_TENANT,
-    producerSub: 'somebody',
-    headerLimits: HEADER_LIMITS_DEFAULT,
-  });
+  const parse = (more = {}) =>
+    parseSchedule(encodeUtf8(JSON.stringify({ ...body, ...more })), {
+      tenant: DEFAULT_TENANT,
+      producerSub: 'somebody',
+      headerLimits: HEADER_LIMITS_DEFAULT,
+    });
+  const put = { kind: 'schedule', op: 'put', sealing: SEALING.NONE } as const;
   for (const name of ['fires', 'paused', 'deleted']) {
-    plan(driver, { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE });
+    plan(driver, { ...put, name, definition: parse() });
   }
+  plan(driver, { ...put, name: 'job', definition: parse({ job: true }) });
+  plan(driver, { kind: 'schedule', op: 'run', name: 'job' });
   plan(driver, { kind: 'schedule', op: 'pause', name: 'paused' });
   plan(driver, { kind: 'schedule', op: 'run', name: 'paused' });
   plan(driver, { kind: 'schedule', op: 'delete', name: 'deleted' });
