@@ -17,7 +17,7 @@ import { standardOutputSink } from '../logging/log-sink.ts';
 import type { LogSink } from '../logging/log-sink.ts';
 import { createLog } from '../logging/log.ts';
 import { refusalText } from '../system/refusal.ts';
-import { deferBackgroundThreads, tuneHttpThread, tuneRuntime } from '../system/tune-runtime.ts';
+import { tuneHttpThread, tuneRuntime } from '../system/tune-runtime.ts';
 import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
 import type { StopSignals } from './stop-signals.ts';
@@ -45,8 +45,6 @@ export async function runNode(stop: StopSignals): Promise<void> {
     log = createLog(config, sink);
     stop.logTo(log);
     if (config.memoryShare < 1) collectNearLimit(config.memoryLimitBytes!);
-    // These threads also free buffers, which must not wait where memory is short.
-    else deferBackgroundThreads();
     node = await startNode(config, { log, onFailure, signal: stop.signal });
   } catch (error) {
     refuse(error);

@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { getPriority } from 'node:os';
 import { expect, it } from 'vitest';
 
 it('keeps a tick object, and leaves promises fast and V8 without a complaint', () => {
@@ -65,24 +64,3 @@ it('shrinks the young generation of later threads alone', () => {
   // V8 counts a semi-space three times in the limit.
   expect(stdout).toBe('0,-18\n');
 });
-
-it.runIf(process.platform === 'linux').for([false, true])(
-  "lowers the priority of V8's threads only, unless that is refused: %s",
-  (isRefused) => {
-    const program = `
-      import { syncBuiltinESMExports } from 'node:module';
-      import os from 'node:os';
-      import { osThreads } from ${JSON.stringify(import.meta.resolve('./os-threads.ts'))};
-      import { deferBackgroundThreads } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
-      if (${isRefused}) os.setPriority = () => { throw new Error('EPERM'); };
-      syncBuiltinESMExports();
-      const own = os.getPriority();
-      deferBackgroundThreads();
-      const changed = osThreads().filter(({ id }) => os.getPriority(id) !== own);
-      console.log([...new Set(changed.map(({ name }) => name))].join());`;
-    const flags = ['--conditions=source', '--input-type=module', '-e', program];
-    const { stdout, stderr } = spawnSync(process.execPath, flags, { encoding: 'utf8' });
-    expect(stderr).toBe('');
-    expect(stdout.trim()).toBe(isRefused || getPriority() === 19 ? '' : 'V8Worker');
-  },
-);

@@ -3,15 +3,10 @@
 import { provideAllocator } from '@queen-ts/base/internal';
 import { createHook } from 'node:async_hooks';
 import type { HookCallbacks } from 'node:async_hooks';
-import { getPriority, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
-import { osThreads } from './os-threads.ts';
 
 /** The V8 of Node 20 lacks a flag, and would print an error. */
 const IS_OLD_V8 = Number.parseInt(process.versions.v8, 10) < 12;
-
-/** A third of the usual weight. With much less, a node whose cores are full compiles and frees memory too late. */
-const BACKGROUND_NICENESS = 5;
 
 /** Tunes the process. An embedded broker leaves that to its host. */
 export function tuneRuntime(): void {
@@ -22,21 +17,6 @@ export function tuneRuntime(): void {
   if (!IS_OLD_V8) setFlagsFromString('--invocation-count-for-turbofan=1000');
   // V8 would not record a function's first calls. The second queue or checkpoint would then discard most optimized code.
   setFlagsFromString('--no-lazy-feedback-allocation');
-}
-
-/**
- * Lets requests pass V8's background compilation and collection. Only Linux has a priority for each thread, and without
- * privileges it cannot be raised again. Where a sandbox refuses, nothing changes.
- */
-export function deferBackgroundThreads(): void {
-  for (const { id, name } of osThreads()) {
-    if (name !== 'V8Worker') continue;
-    try {
-      setPriority(id, Math.min(19, getPriority() + BACKGROUND_NICENESS));
-    } catch {
-      return;
-    }
-  }
 }
 
 /** Threads that start from now on do not shrink their heap in a pause, which would discard their optimized code. */
