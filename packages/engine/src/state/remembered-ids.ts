@@ -3,7 +3,7 @@
 
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { DedupIndex } from '../tables/dedup-index.ts';
-import type { DedupMemory, FrozenDedup } from '../tables/dedup-index.ts';
+import type { DedupMemory, FrozenDedup, IdColumns } from '../tables/dedup-index.ts';
 import { MaxCounter } from '../tables/max-counter.ts';
 import type { QueueState } from './queue-state.ts';
 
@@ -136,8 +136,8 @@ export class RememberedIds {
   }
 
   /** See `DedupIndex.prefetch`. */
-  prefetch(partition: number, words: ArrayLike<number>, at: number): void {
-    for (const { index } of this.#used) index.prefetch(partition, words, at);
+  prefetch(ids: IdColumns, includesSpilled: boolean): void {
+    for (const { index } of this.#used) index.prefetch(ids, includesSpilled);
   }
 
   /** Offset of the last search's candidate: position 0 is the lowest one. */

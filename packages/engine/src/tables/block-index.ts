@@ -42,6 +42,9 @@ export const BLOCK_CACHE_SIZES_DEFAULT: BlockCacheSizes = {
 /** How many cached blocks a look-up walks back through before it reads pages from the log. */
 const RECENT_STEPS_MAX = 64;
 
+/** A walk back over this many messages costs less than a search among the looked-up runs, so it is not kept as one. */
+const NEAR_MESSAGES_MAX = 6;
+
 /** Where blocks are read. */
 export interface BlockSource extends PayloadReader {
   /** The directories, if there are any and they list every moved block that the state retains. */
@@ -298,10 +301,10 @@ export class BlockIndex {
   }
 
   #findCached(row: number, newest: BlockRecord, target: RunTarget): BlockRecord | undefined {
-    return (
-      this.#runs.find(this.#partitions.number.get(row), target) ??
-      this.#findRecent(row, newest, target)
-    );
+    const partition = this.#partitions.number.get(row);
+    if (newest.baseOffset - target.offset <= NEAR_MESSAGES_MAX)
+      return this.#findRecent(row, newest, target) ?? this.#runs.find(partition, target);
+    return this.#runs.find(partition, target) ?? this.#findRecent(row, newest, target, []);
   }
 
   #findMoved(
@@ -346,22 +349,29 @@ export class BlockIndex {
     };
   }
 
-  /** Searches the cache of recent blocks. `newest` must be at or after the target. */
-  #findRecent(row: number, newest: BlockRecord, target: RunTarget): BlockRecord | undefined {
-    const walked: BlockRecord[] = [];
+  /**
+   * Searches the cache of recent blocks. `newest` must be at or after the target.
+   * @param walked an empty list, if the blocks on the way are to be kept as a run.
+   */
+  #findRecent(
+    row: number,
+    newest: BlockRecord,
+    target: RunTarget,
+    walked?: BlockRecord[],
+  ): BlockRecord | undefined {
     let found = newest;
     let sequence = this.#newestRecent(row);
     while (found.baseOffset > target.offset) {
       if (sequence !== 0) sequence = this.#recent.older(sequence);
-      if (sequence === 0 || walked.length === RECENT_STEPS_MAX) return undefined;
+      if (sequence === 0 || walked?.length === RECENT_STEPS_MAX) return undefined;
       const older = emptyBlock();
       this.#recent.read(sequence, found.baseOffset, older);
       if (isBefore(older, target)) break;
-      walked.push(older);
+      walked?.push(older);
       found = older;
     }
     // The caller will probably ask for the following blocks next.
-    if (walked.length > 1) {
+    if (walked !== undefined && walked.length > 1) {
       this.#runs.add(this.#partitions.number.get(row), walked.toReversed(), undefined);
     }
     return found;

@@ -11,13 +11,13 @@ export function newFilter(bits: number): Int32Array {
   return new Int32Array(BLOCK_WORDS * Math.max(1, Math.ceil(bits / (32 * BLOCK_WORDS))));
 }
 
-/** The first of the words that a tag uses. */
-export function filterStart(filter: Int32Array, { low }: Readonly<DedupTag>): number {
+/** The first of the words that a tag with this low word uses. */
+export function filterStart(filter: Int32Array, low: number): number {
   return (low * 2 ** -32 * filter.length) & -BLOCK_WORDS;
 }
 
 export function addToFilter(filter: Int32Array, tag: Readonly<DedupTag>): void {
-  const start = filterStart(filter, tag);
+  const start = filterStart(filter, tag.low);
   for (let i = 0, hash = (tag.top << 16) | tag.bottom; i < BLOCK_WORDS; i += 1) {
     hash = Math.imul(hash, MULTIPLIER);
     filter[start + i]! |= 1 << (hash >>> 27);
@@ -25,7 +25,7 @@ export function addToFilter(filter: Int32Array, tag: Readonly<DedupTag>): void {
 }
 
 export function mayHold(filter: Int32Array, tag: Readonly<DedupTag>): boolean {
-  const start = filterStart(filter, tag);
+  const start = filterStart(filter, tag.low);
   for (let i = 0, hash = (tag.top << 16) | tag.bottom; i < BLOCK_WORDS; i += 1) {
     hash = Math.imul(hash, MULTIPLIER);
     if ((filter[start + i]! & (1 << (hash >>> 27))) === 0) return false;

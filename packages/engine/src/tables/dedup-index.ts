@@ -10,6 +10,7 @@
 // directory order. No id is ever dropped for lack of memory.
 
 import { assert } from '@queen-ts/base';
+import { ID_WORDS } from '@queen-ts/protocol';
 import { U48_MAX } from './chunked-columns.ts';
 import type { DedupRun, FrozenRun, RunSlice } from './dedup-run.ts';
 import { DedupRuns } from './dedup-runs.ts';
@@ -28,6 +29,23 @@ import type { SpillFiles } from './dedup-spill.ts';
 import { mix32 } from './hash.ts';
 import { SliceLedger } from './slice-ledger.ts';
 import type { LiveSlices } from './slice-ledger.ts';
+
+/** The most ids that are prefetched at once. */
+export const PREFETCHED_IDS_MAX = 1024;
+
+/** Their tags. Prefetching is synchronous, so all indexes of a thread can share this. */
+const PREFETCHED = {
+  tops: new Uint16Array(PREFETCHED_IDS_MAX),
+  lows: new Uint32Array(PREFETCHED_IDS_MAX),
+};
+
+/** The first `count` of these ids. `positions` say where their hashes are in `words`; by default they follow each other. */
+export interface IdColumns {
+  readonly count: number;
+  readonly partitions: ArrayLike<number>;
+  readonly words: ArrayLike<number>;
+  readonly positions?: Uint32Array;
+}
 
 /** A segment with this many slots splits instead of growing. */
 const SEGMENT_SLOTS_MAX = 4096;
@@ -208,7 +226,8 @@ export class DedupIndex {
    */
   find(partition: number, words: ArrayLike<number>, at: number, sinceUs: number): number {
     this.findInTable(partition, words, at, sinceUs);
-    this.prefetched = this.#runs.prefetch(this.#tag);
+    PREFETCHED.lows[0] = this.#tag.low;
+    this.prefetched = this.#runs.prefetch(PREFETCHED.lows, 1);
     this.#runs.find(this.#tag, sinceUs, this.#nominate);
     return this.#candidateCount;
   }
@@ -233,14 +252,24 @@ export class DedupIndex {
     return this.#candidateCount;
   }
 
-  /** Loads an id's place in the table into the processor's cache; see `PackedRows.prefetch`. */
-  prefetch(partition: number, words: ArrayLike<number>, at: number): void {
-    const tag = this.#tagOf(partition, words, at);
-    const segment = this.#segmentOf(tag.top);
-    const slot = homeSlot(tag.low, segment.slotCount);
-    // A probe usually goes on into the next cache line.
-    this.prefetched =
-      segment.slice(slot) | segment.slice(Math.min(slot + 4, segment.slotCount - 1));
+  /**
+   * Loads the places of ids into the processor's cache; see `PackedRows.prefetch`.
+   * @param includesSpilled whether {@link find} will follow, which also reads the filter of each run.
+   */
+  prefetch({ count, partitions, words, positions }: IdColumns, includesSpilled: boolean): void {
+    for (let i = 0; i < count; i += 1) {
+      const tag = this.#tagOf(partitions[i]!, words, (positions?.[i] ?? i) * ID_WORDS);
+      PREFETCHED.tops[i] = tag.top;
+      PREFETCHED.lows[i] = tag.low;
+    }
+    let bits = 0;
+    for (let i = 0; i < count; i += 1) {
+      const segment = this.#segmentOf(PREFETCHED.tops[i]!);
+      const slot = homeSlot(PREFETCHED.lows[i]!, segment.slotCount);
+      // A probe usually goes on into the next cache line.
+      bits |= segment.slice(slot) | segment.slice(Math.min(slot + 4, segment.slotCount - 1));
+    }
+    this.prefetched = includesSpilled ? bits | this.#runs.prefetch(PREFETCHED.lows, count) : bits;
   }
 
   /** Offset of the last {@link find}'s candidate: position 0 is the lowest one. */

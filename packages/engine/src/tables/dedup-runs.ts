@@ -57,10 +57,11 @@ export class DedupRuns {
     return run;
   }
 
-  /** Loads a tag's place in each filter into the processor's cache, and returns what it has read. */
-  prefetch(tag: Readonly<DedupTag>): number {
+  /** Loads the places of tags, given by their low words, in each filter into the processor's cache, and returns what it has read. */
+  prefetch(lows: Uint32Array, count: number): number {
     let words = 0;
-    for (const { filter } of this.#runs) words |= filter[filterStart(filter, tag)]!;
+    for (const { filter } of this.#runs)
+      for (let i = 0; i < count; i += 1) words |= filter[filterStart(filter, lows[i]!)]!;
     return words & 1;
   }
 

@@ -87,9 +87,12 @@ export class WholeBatches {
     if (partitions[first] === partitions[probe]) return probe + 1;
     prefetchNumbered(state, partitions, first, group);
     if (!this.#usesIndex || state.dedup.count === 0) return end;
-    for (let item = first; item < end; item += 1) {
-      state.dedup.prefetch(partitions[item]!, txnHashes, item * ID_WORDS);
-    }
+    const ids = {
+      count: end - first,
+      partitions: partitions.slice(first, end),
+      words: txnHashes.subarray(first * ID_WORDS),
+    };
+    state.dedup.prefetch(ids, false);
     return end;
   }
 

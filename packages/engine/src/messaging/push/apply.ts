@@ -149,8 +149,7 @@ function collectKeys(state: State, index: DedupIndex): void {
 /** Moves `KEYS` into the index. */
 function rememberKeys(): void {
   const { index, count, words, partitions, offsets, createdUs } = KEYS;
-  // The first insert has nothing to overlap with.
-  for (let i = 1; i < count; i += 1) index!.prefetch(partitions[i]!, words, i * ID_WORDS);
+  if (count > 1) index!.prefetch(KEYS, false);
   for (let i = 0; i < count; i += 1) {
     index!.insert(partitions[i]!, words, i * ID_WORDS, offsets[i]!, createdUs[i]!);
   }

@@ -10,6 +10,7 @@ import { ANY_OFFSET, repeatStatus } from '@queen-ts/protocol/internal';
 import type { PrebuiltBody } from '@queen-ts/protocol/internal';
 import type { DelayedItems, PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
+import { PREFETCHED_IDS_MAX } from '../../tables/dedup-index.ts';
 import { NameColumns } from '../../tables/name-index.ts';
 import { findLinked } from './link-keys.ts';
 import { findOriginal } from './originals.ts';
@@ -17,8 +18,10 @@ import { findOriginal } from './originals.ts';
 /** Groups that are looked up together. Their rows must fit into the processor's cache. */
 export const SLICE_GROUPS = 1024;
 
-/** Planning is synchronous, so all engines of a thread can share this. */
+// Planning is synchronous, so all engines of a thread can share these.
 const NAMES = new NameColumns(SLICE_GROUPS);
+const ID_PARTITIONS = new Float64Array(PREFETCHED_IDS_MAX);
+const ID_POSITIONS = new Uint32Array(PREFETCHED_IDS_MAX);
 
 const NO_ITEMS = {
   statuses: new Uint8Array(0),
@@ -199,19 +202,21 @@ export class PushPlan {
   #prefetchIds(): void {
     const { partitions, dedup } = this.#context.state;
     const { groupColumns, itemColumns, order, txnHashes } = this.command;
-    let left = SLICE_GROUPS;
+    let count = 0;
     for (let i = 0, at = this.group; i < NAMES.count; i += 1, at += PUSH_GROUP.WIDTH) {
       if (NAMES.rows[i] === 0) continue;
       const partition = partitions.number.get(NAMES.rows[i]!);
       const from = groupColumns[at + PUSH_GROUP.ORDER_START]!;
-      const count = Math.min(left, groupColumns[at + PUSH_GROUP.ORDER_COUNT]!);
-      left -= count;
-      for (let item = from; item < from + count; item += 1) {
+      const toExclusive = from + groupColumns[at + PUSH_GROUP.ORDER_COUNT]!;
+      for (let item = from; item < toExclusive && count < PREFETCHED_IDS_MAX; item += 1) {
         const position = order[item]!;
         if (itemColumns[position * PUSH_ITEM.WIDTH + PUSH_ITEM.TXN_LENGTH] === MINTED_TXN) break;
-        dedup.prefetch(partition, txnHashes, position * ID_WORDS);
+        ID_PARTITIONS[count] = partition;
+        ID_POSITIONS[count++] = position;
       }
     }
+    const ids = { count, partitions: ID_PARTITIONS, words: txnHashes, positions: ID_POSITIONS };
+    if (count > 1) dedup.prefetch(ids, true);
   }
 
   /** Collects the items of the current group that are not repeats, duplicates or delayed. */
