@@ -4,6 +4,7 @@
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { firstKeys } from '../../../state/scans.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
@@ -22,6 +23,9 @@ import { Jobs } from '../records/state.ts';
 import { setSide, storeJob, updateJob } from '../records/write.ts';
 
 const NO_VALUE = new Uint8Array(0);
+
+/** The further children that one item of background work covers. */
+const SIBLINGS_MAX = 15;
 
 /** A dependency. Its serial tells it from a later job with the same id. */
 export type Dependency = readonly [id: string, serial: number];
@@ -168,13 +172,33 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   const blockers = waiter.blockers - 1;
   if (!isOpenState(waiter.state)) storeJob(context, waiter, { ...waiter, blockers });
   else if (ended === 'completed' || hasFlag(waiter, JOB_FLAG.TOLERANT))
-    updateJob(context, waiter, { blockers });
+    updateJob(context, waiter, { blockers: blockers - tellOfSiblings(context, waiter, serial) });
   else if (waiter.step > 0)
     updateJob(context, waiter, { blockers, flags: waiter.flags | JOB_FLAG.CHILD_FAILED });
   else {
     const error = plainError(failureOf(decodeUtf8(note.value, 0, note.value.length)!, ended));
     updateJob(context, waiter, { blockers, state: 'failed', error });
   }
+}
+
+/**
+ * Moves the links of the completed children that directly follow `serial`, and returns their number. Children have
+ * consecutive serials and often end together, and then one change of their parent's record covers them all.
+ */
+function tellOfSiblings(context: PlanContext, parent: Job, serial: number): number {
+  const jobs = context.state.feature(Jobs);
+  const { tenant } = parent;
+  let count = 0;
+  for (; parent.step > 0 && count < SIBLINGS_MAX; count += 1) {
+    const sibling = serial + 1 + count;
+    if (jobs.stateOf(sibling) !== 'completed' || jobs.isPending(sibling)) break;
+    const edges = firstKeys(jobs.side, sideKey(tenant, SIDE.WAITER, sibling), 2);
+    if (edges.length !== 1 || lastNumber(edges[0]!) !== parent.serial) break;
+    setSide(context, edges[0]!);
+    setSide(context, sideKey(tenant, SIDE.ENDED, sibling));
+    setSide(context, sideKey(tenant, SIDE.READER, sibling, parent.serial), NO_VALUE);
+  }
+  return count;
 }
 
 export function failureOf(id: string, end: JobState | undefined, role = 'dependency'): string {
