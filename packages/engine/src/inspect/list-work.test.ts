@@ -14,6 +14,7 @@ import { EngineDriver } from '../testing.ts';
 import { pushMany, settle, take, withShared } from '../testing/pop-mode.ts';
 import { readMessages } from './messages/message-list.ts';
 import { MESSAGE_STATUSES } from './messages/message-status.ts';
+import { readTotals } from './totals/queries.ts';
 
 const MANY = 1000;
 const EVERY_MESSAGE = {
@@ -154,4 +155,24 @@ test('the number of trace names is kept, across expiry and a checkpoint', () => 
   driver.wait(10);
   driver.cycle(() => driver.engine.planDue());
   expect(firstPage()).toMatchObject({ rows: [{ name: 'n0', events: 1 }], total: MANY / 5 });
+});
+
+test('the totals look at a partition that only waits once, until it is leased again', () => {
+  const driver = newDriver();
+  const count = 5 * MANY;
+  driver.configure('q', { backoffMs: [3_600_000] });
+  driver.push(Array.from({ length: count }, (_, i) => ({ queue: 'q', partition: `p${i}` })));
+  for (let left = count; left > 0;) {
+    const { lease, messages } = driver.pop({ queue: 'q', batch: MANY, partitions: MANY });
+    driver.ack(
+      messages.map((it) => ({ partition: it.partitionNumber, id: it.id, lease, status: 'failed' })),
+    );
+    left -= messages.length;
+  }
+  const totals = () => completed(readTotals(new EngineView(driver.engine.state, driver.nowUs)));
+  expect(totals()).toMatchObject([{ pending: count, inFlight: 0 }]);
+  expect(inFewSteps(driver, readTotals)).toMatchObject([{ pending: count, inFlight: 0 }]);
+  driver.wait(3601);
+  driver.pop({ queue: 'q', batch: 7, partitions: 7 });
+  expect(totals()).toMatchObject([{ pending: count, inFlight: 7 }]);
 });

@@ -7,6 +7,7 @@ import { isKafkaOnly } from '../../features/kafka-groups/commits.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
 import { bitOf, BUCKET_SIZE, firstOrdinal } from '../../state/totals/bucket-table.ts';
 import { isTimed } from '../../state/totals/partition-tally.ts';
 import type { Unread } from '../../state/totals/tallies.ts';
@@ -106,7 +107,7 @@ export function isOnlyWatched(queue: QueueState): boolean {
 
 function* countOwn(view: EngineView, queue: QueueState): Read<BacklogInFlight> {
   let processing = 0;
-  yield* eachTimedPartition(view, queue, 0, (row) => {
+  yield* eachTimedPartition(view, queue, 'leased', (row) => {
     processing += countPartition(view, queue, row).processing;
   });
   const backlog = yield* queueBacklog(view, queue);
@@ -205,7 +206,7 @@ export function* countInFlight(view: EngineView, group: GroupState): Read<number
   let inFlight = 0;
   yield* flushTotals(view);
   if (group.cursors === 0 || group.queue.tally?.timed.size === 0) return inFlight;
-  yield* eachTimedPartition(view, group.queue, 0, (row) => {
+  yield* eachTimedPartition(view, group.queue, 'leased', (row) => {
     const cursorRow = view.state.cursors.find(row, group.number);
     if (cursorRow !== 0) inFlight += countUnsettled(view, { row, cursorRow, group }).processing;
   });
@@ -227,28 +228,29 @@ export function retainedBacklog(queue: QueueState, groups: readonly GroupState[]
 
 /**
  * Visits the partitions that may have a lease, a backoff or hand-outs, and those with an append in the last
- * `holdUs` microseconds. The totals are flushed when it returns.
+ * `holdUs` microseconds. With `leased`, it leaves out those that are known to have no lease. The totals are flushed when it returns.
  */
 export function* eachTimedPartition(
   view: EngineView,
   queue: QueueState,
-  holdUs: number,
+  holdUs: number | 'leased',
   visit: (row: number) => void,
 ): Read<void> {
   yield* flushTotals(view);
   const timed = queue.tally?.timed;
   if (timed === undefined || queue.isDeleted) return;
-  const heldAfterUs = holdUs === 0 ? Infinity : view.nowUs - holdUs;
+  const heldAfterUs = holdUs === 0 || holdUs === 'leased' ? Infinity : view.nowUs - holdUs;
   view.charge(timed.end >>> 4);
   for (let bucket = 0; bucket < timed.end; bucket += 1) {
-    let mask = timed.members(bucket);
+    let mask = timed.members(bucket) & ~(holdUs === 'leased' ? timed.flags(bucket) : 0);
     if (timed.value(bucket) > heldAfterUs) mask |= appendedAfter(view, queue, bucket, heldAfterUs);
     if (mask === 0) continue;
     for (; mask !== 0; mask &= mask - 1) {
       const ordinal = firstOrdinal(bucket, mask);
       const row = queue.partitions.row(ordinal);
       visit(row);
-      if (!hasTimedCursor(view, queue, row)) timed.delete(ordinal);
+      if (!hasCursor(view, queue, row, isTimed)) timed.delete(ordinal);
+      else if (!hasCursor(view, queue, row, hasLease)) timed.add(ordinal, true);
       view.charge(2 + queue.groups.length * 6);
     }
     if (view.spend(1) && !(yield* resume(view, queue))) return;
@@ -265,10 +267,19 @@ function appendedAfter(view: EngineView, queue: QueueState, bucket: number, us: 
   return mask;
 }
 
-function hasTimedCursor({ state }: EngineView, queue: QueueState, row: number): boolean {
+function hasLease({ cursors, handouts }: State, cursorRow: number): boolean {
+  return cursors.deliveries.leaseToExclusive.get(cursorRow) > 0 || handouts.leased(cursorRow) > 0;
+}
+
+function hasCursor(
+  { state }: EngineView,
+  queue: QueueState,
+  row: number,
+  test: typeof hasLease,
+): boolean {
   for (const group of queue.groups) {
     const cursorRow = group.cursors === 0 ? 0 : state.cursors.find(row, group.number);
-    if (cursorRow !== 0 && isTimed(state, cursorRow)) return true;
+    if (cursorRow !== 0 && test(state, cursorRow)) return true;
   }
   return false;
 }

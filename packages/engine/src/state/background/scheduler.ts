@@ -70,15 +70,16 @@ export class Scheduler {
   run(context: PlanContext): void {
     const { state } = context;
     let left = CYCLE_WORK;
+    if (!this.#listTasks(context)) return;
     // An item can make another due, as the end of a job does for its dependent.
-    while (this.#listTasks(context)) {
+    do {
       const before = left;
       for (const task of this.#ready.take()) {
         left -= this.#takeTurn(context, task, left);
         if (left <= 0 || !context.hasRoom()) return;
       }
       if (left === before) break;
-    }
+    } while (this.#listTasks(context));
     for (const kind of this.#kinds) {
       const isStuck = kind.plannedUs < state.nowUs && kind.listing === undefined;
       if (isStuck && dueUsOf(kind, state) <= state.nowUs)

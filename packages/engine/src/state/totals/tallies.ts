@@ -14,7 +14,7 @@ export class QueueTally {
   readonly retaining = new OldestIndex();
   /**
    * The set of partitions that may have a lease, a backoff or hand-outs. Each bucket's value is the time of its
-   * newest append, which delays and windows need.
+   * newest append, which delays and windows need. A flag says that a read has found no lease there since the last change.
    */
   readonly timed = new BucketTable();
   /**
