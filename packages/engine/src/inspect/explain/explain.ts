@@ -63,8 +63,6 @@ export interface Explanation extends GroupPartition {
   /** The pause of the queue or the group, whatever the partition waits for. */
   readonly pause: ScopedPause | undefined;
   readonly pool?: PoolPlace | undefined;
-  /** Whether `reason` is a limit or a pause of that pool. */
-  readonly isHeldByPool?: boolean;
   readonly lease: LeaseView | undefined;
   readonly holder: Holder | undefined;
   readonly failures: Failures;
@@ -118,7 +116,6 @@ export function* readExplanation(
   const head = group && headOffsetOf(view.state, group, row);
   return {
     ...described,
-    ...poolWait(described, pool),
     isKnownGroup: group !== undefined,
     headOffset: head === 'unknown' ? undefined : head,
     pause: pauseAt(view.state, { queue, group, row }, view.nowUs),
@@ -134,33 +131,11 @@ export function* readExplanation(
   };
 }
 
-const POOL_REASONS = {
-  paused: 'paused',
-  concurrency: 'inflight_limit',
-  totalConcurrency: 'inflight_limit',
-  rate: 'rate_limit',
-  totalRate: 'rate_limit',
-} as const;
-
-/** The reason of a partition that only its pool holds back. */
-function poolWait(
-  { reason }: GroupPartition,
-  pool: PoolPlace | undefined,
-): Pick<Explanation, 'reason' | 'untilUs' | 'isHeldByPool'> | undefined {
-  if (pool?.heldBy === undefined || (reason !== 'ready' && reason !== 'no_consumer'))
-    return undefined;
-  return {
-    reason: POOL_REASONS[pool.heldBy],
-    untilUs: pool.pause?.untilUs ?? 0,
-    isHeldByPool: true,
-  };
-}
-
 /** Resolves a group's name in a queue. */
 export function* readReader(view: EngineView, queue: QueueState, name: string): Read<Reader> {
   const group = queue.groupByName(name);
   const hasInFlight = group !== undefined && (yield* countInFlight(view, group)) > 0;
-  return { queue, group, hasInFlight };
+  return { queue, name, group, hasInFlight };
 }
 
 function* countDeadLetters(

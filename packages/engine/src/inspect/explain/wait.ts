@@ -5,6 +5,7 @@
 import type { Rate } from '@queen-ts/protocol/internal';
 import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
+import { keyUseAt } from '../../messaging/pools/queries.ts';
 import type { Cap } from '../../messaging/pop-mode/handout-room.ts';
 import { holdingCap } from '../../messaging/pop-mode/queries.ts';
 import {
@@ -49,6 +50,7 @@ export type WaitReason = (typeof WAIT_REASONS)[number];
 /** A group of a queue; `group` is undefined when the queue does not know it. */
 export interface Reader {
   readonly queue: QueueState;
+  readonly name: string;
   readonly group: GroupState | undefined;
   /** Whether the group has messages in flight anywhere in the queue. */
   readonly hasInFlight: boolean;
@@ -74,6 +76,8 @@ export interface GroupPartition extends Lag {
   readonly receipts: Pick<HandoutCounts, 'leased' | 'waiting' | 'ready'> | undefined;
   /** The cap of pop mode that holds messages back, whatever `reason` is. */
   readonly cap?: Cap | undefined;
+  /** Whether `reason` is a limit or a pause of the group's pool. */
+  readonly isHeldByPool?: boolean;
 }
 
 interface Wait {
@@ -120,8 +124,10 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   else if (group && handouts) wait = popModeWait(group, handouts, visible, cap);
   else wait = modeChange(group) ?? hold ?? visible.hold;
   wait ??= group && limitWait(view, reader, group, row);
+  const partition = partitions.names.nameText(row);
+  wait ??= poolWait(view, { queue: queue.base.name, group: reader.name, partition });
   return {
-    partition: partitions.names.nameText(row),
+    partition,
     partitionNumber: partitions.number.get(row),
     cursor: cursorRow === 0 ? undefined : unsettled.next,
     logStart: partitions.logStart.get(row),
@@ -182,6 +188,24 @@ function limitWait(
   // The count includes leases that have expired since the last entry.
   const isFull = hasInFlight && inFlightOf(group) >= maxInFlight;
   return isFull ? { reason: 'inflight_limit', untilUs: 0 } : undefined;
+}
+
+const POOL_REASONS = {
+  paused: 'paused',
+  concurrency: 'inflight_limit',
+  totalConcurrency: 'inflight_limit',
+  rate: 'rate_limit',
+  totalRate: 'rate_limit',
+} as const;
+
+function poolWait(
+  view: EngineView,
+  at: Readonly<Record<'queue' | 'group' | 'partition', string>>,
+): (Wait & { readonly isHeldByPool: true }) | undefined {
+  const { heldBy, pause } = keyUseAt(view, at)?.use ?? {};
+  return (
+    heldBy && { reason: POOL_REASONS[heldBy], untilUs: pause?.untilUs ?? 0, isHeldByPool: true }
+  );
 }
 
 function modeChange(group: GroupState | undefined): Wait | undefined {

@@ -1,11 +1,13 @@
 // Claims for a group of a pool: from its flows in their order, and within the limits of each key and of the total.
 
 import type { EmptyReason } from '@queen-ts/protocol';
+import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { TOTAL } from '../../state/pools/keys.ts';
 import type { Member, Room } from '../../state/pools/pool.ts';
 import { FLOW } from '../../state/pools/rows.ts';
 import { RunningPools } from '../../state/pools/running.ts';
+import type { GroupState } from '../../state/queue-state.ts';
 import { wakeGroup } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
@@ -73,6 +75,21 @@ export function claimPinnedInPool(
   return claiming.claims.length > before ? undefined : (reason ?? 'empty');
 }
 
+/** Whether all messages of a partition are with workers or wait. Whatever ends that offers the partition again. */
+function isDrained(
+  { cursors, handouts, partitions }: State,
+  group: GroupState,
+  row: number,
+): boolean {
+  const cursorRow = cursors.find(row, group.number);
+  if (cursorRow === 0) return false;
+  if (!group.isPopMode) return cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
+  return (
+    handouts.phases.ready(cursorRow) === 0 &&
+    handouts.fresh(cursorRow, cursors.next.get(cursorRow)) >= partitions.tail.get(row)
+  );
+}
+
 /** What one pop takes for one group. */
 class PoolPop {
   readonly #context: PlanContext;
@@ -113,7 +130,9 @@ class PoolPop {
   claimNamed(row: number): boolean {
     const member = this.#member;
     // A partition without messages must not wait for room, and get it kept.
-    if (!mayClaim(this.#context.state, member.group, row) && this.#isIdle(row)) return true;
+    const { state } = this.#context;
+    const mayHaveAny = mayClaim(state, member.group, row) && !isDrained(state, member.group, row);
+    if (!mayHaveAny && this.#isIdle(row)) return true;
     const key = member.keyOf(row, true);
     const flow = member.flowOf(key, member.priorityOf(row));
     const total = member.pool.admitToTotal(member, flow, this.#slotsPerMessage);
@@ -154,6 +173,7 @@ class PoolPop {
         continue;
       }
       const flow = order.first;
+      if (this.#dropDrained(flow)) continue;
       const total = pool.admitToTotal(member, flow, this.#slotsPerMessage);
       if (typeof total !== 'number') return void (this.#reason = total);
       const room = this.#admitToKey(flow, total);
@@ -163,6 +183,20 @@ class PoolPop {
         claiming.scansLeft -= 1;
       }
     }
+  }
+
+  /** Takes the next partition out of a flow if it has nothing to wait for room with. */
+  #dropDrained(flow: number): boolean {
+    const member = this.#member;
+    const { isPopMode, queue } = member.group;
+    const ordinal = isPopMode || queue.jobCount > 0 ? member.nextOf(flow) : -1;
+    const row = ordinal < 0 ? 0 : queue.partitions.row(ordinal);
+    if (row === 0 || !isDrained(this.#context.state, member.group, row)) return false;
+    this.#claiming.scansLeft -= 1;
+    member.forget(row);
+    const reason = this.#claimRow(this.#firsts, row);
+    if (reason !== 'empty') this.#reason = reason;
+    return true;
   }
 
   #admitToKey(flow: number, total: number): Room {
@@ -202,6 +236,9 @@ class PoolPop {
     const { reason, count } = claimAtMost(claiming, room, () => this.#claimRow(this.#firsts, row));
     if (reason !== undefined && reason !== 'empty') this.#reason = reason;
     if (count > 0) {
+      // Pop mode offers a partition again after a claim, even if it has nothing left.
+      if (member.group.isPopMode && isDrained(this.#context.state, member.group, row))
+        member.forget(row);
       if (this.#firsts.pendingLeases > leasesBefore) pool.addSlots(key, 1, true);
       this.#takeFrom(key, count);
       this.#takeFrom(TOTAL, count);

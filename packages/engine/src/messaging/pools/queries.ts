@@ -184,21 +184,31 @@ export interface PoolPlace extends KeyUse {
   readonly holders: readonly SlotHolder[];
 }
 
-/** Undefined if the group is in no pool. */
-export function poolPlaceOf(
+type PartitionOfGroup = Readonly<Record<'queue' | 'group' | 'partition', string>>;
+
+/** What the key of a partition uses. Undefined if the group is in no pool. */
+export function keyUseAt(
   { state, scope, nowUs }: EngineView,
-  at: Readonly<Record<'queue' | 'group' | 'partition', string>>,
-): PoolPlace | undefined {
+  at: PartitionOfGroup,
+): { readonly pool: NamedPool; readonly use: KeyUse } | undefined {
   const name = state.feature(PoolDefinitions).poolOf(scope.tenant, at.queue, at.group);
   if (name === undefined) return undefined;
-  const [pool, use] = changingPools(state, () => {
-    const found = state.feature(RunningPools).get({ tenant: scope.tenant, name })!;
-    return [found, useOfKey(state, found, keyOfPartition(found.definition, at), nowUs)] as const;
+  return changingPools(state, () => {
+    const pool = state.feature(RunningPools).get({ tenant: scope.tenant, name })!;
+    return { pool, use: useOfKey(state, pool, keyOfPartition(pool.definition, at), nowUs) };
   });
+}
+
+/** The same with the holders. */
+export function poolPlaceOf(view: EngineView, at: PartitionOfGroup): PoolPlace | undefined {
+  const { state, scope } = view;
+  const found = keyUseAt(view, at);
+  if (found === undefined) return undefined;
+  const { pool, use } = found;
   const isListed =
     scope.narrowing === undefined && seesPool(scope, pool.definition) && use.heldBy !== undefined;
   const key = use.heldBy === 'totalConcurrency' ? undefined : use.key;
-  return { ...use, name, holders: isListed ? holdersOf(state, pool, key) : [] };
+  return { ...use, name: pool.name.name, holders: isListed ? holdersOf(state, pool, key) : [] };
 }
 
 function membersOf({ members }: Pool): Member[] {
