@@ -27,6 +27,8 @@ export interface Growth {
   readonly bytes: number;
   /** Whether it finishes work that was accepted earlier, as an ack does. */
   readonly isFinishing?: boolean;
+  /** For a step of a pipeline: how many steps its job and the ancestors of that have ended. */
+  readonly rank?: number;
   /** It is called only when the budget has no room. Several parts may have the same holder. */
   readonly parts?: (() => readonly GrowthPart[]) | undefined;
 }

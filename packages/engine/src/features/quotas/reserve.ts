@@ -4,7 +4,7 @@
 import { shareOf } from '@queen-ts/base/internal';
 import { accessKey } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { Holder } from '../../state/state-budget.ts';
+import type { Growth, Holder } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { addTo } from '../../tables/sums.ts';
 import { COPY_BYTES } from '../jobs/records/size.ts';
@@ -45,13 +45,15 @@ export class Reserve {
   readonly #grants = new Map<string, Grant>();
   readonly #byTenant = new Map<string, Set<Grant>>();
   readonly #accounts = new Map<string, number>();
+  /** The size of a half when it last served a first step. Other growth must not shrink the parts of later steps. */
+  #halfAtFirstStep = 0;
   #toReview: Iterator<Grant> = this.#grants.values();
 
   /** Takes room for all parts, or for none. Each holder must appear once. */
   take(
     context: PlanContext,
     parts: readonly { readonly holder: Holder; readonly bytes: number }[],
-    isFinishing: boolean,
+    growth: Growth,
   ): boolean {
     const { state, limits } = context;
     for (let i = 0; i < REVIEWS_PER_REQUEST; i += 1) this.#reviewNext(state.nowUs);
@@ -62,9 +64,11 @@ export class Reserve {
     if (parts.reduce((sum, { bytes }) => sum + bytes, 0) > freeBytes) return false;
     const takenBytes = this.#sumOf('finishing') + this.#sumOf('small');
     const halfBytes = Math.min(reserveBytes, freeBytes + takenBytes) / 2;
+    const isFinishing = growth.isFinishing === true;
+    const mayFinish = isFinishing && this.#admitsRank(context, growth, halfBytes);
     const taken: [Grant, number][] = [];
     for (const { holder, bytes } of parts) {
-      const purposes: Purpose[] = isFinishing ? ['finishing'] : [];
+      const purposes: Purpose[] = mayFinish ? ['finishing'] : [];
       if (holder.heldBytes() + bytes < limits.stateBytesMax * SMALL_SHARE) purposes.push('small');
       const grant = purposes
         .map((purpose) =>
@@ -82,6 +86,7 @@ export class Reserve {
       this.#resize(grant, grant.bytes + bytes);
       taken.push([grant, bytes]);
     }
+    if (growth.rank === 0) this.#halfAtFirstStep = halfBytes;
     return true;
   }
 
@@ -91,12 +96,29 @@ export class Reserve {
     for (const grant of this.#byTenant.get(tenant) ?? []) this.#resize(grant, 0);
   }
 
+  /**
+   * First steps stop at half of the room, second steps at two thirds, and so on. Otherwise they would fill it with
+   * pipelines that all need more room to end. The first step in its part may be larger than that part.
+   */
+  #admitsRank(
+    { scope: { tenant } }: PlanContext,
+    { rank, bytes }: Growth,
+    halfBytes: number,
+  ): boolean {
+    if (rank === undefined) return true;
+    const roomBytes = rank === 0 ? halfBytes : Math.max(halfBytes, this.#halfAtFirstStep);
+    const accounts = ['finishing', `finishing\n${tenant}`];
+    const roomBelow = (it: number): number =>
+      this.#roomOf({ tenant, accounts }, (roomBytes * it) / (it + 1));
+    return bytes <= roomBelow(rank + 1) || roomBelow(rank) >= 0;
+  }
+
   #sumOf(account: string): number {
     return this.#accounts.get(account) ?? 0;
   }
 
   /** The tenant has its share of the purpose's half, and each account below has its share of the one above. */
-  #roomOf({ tenant, accounts }: Grant, halfBytes: number): number {
+  #roomOf({ tenant, accounts }: Pick<Grant, 'tenant' | 'accounts'>, halfBytes: number): number {
     const [total, own, ...below] = accounts.map((it) => this.#sumOf(it));
     let outer = own!;
     let max = outer + roomOf(tenant, { max: halfBytes, total: total!, own: outer });

@@ -6,6 +6,7 @@ import type { Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Growth, Holder } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
+import type { Usage } from '../../state/tenancy/share.ts';
 import { refuseFinishingOverQuota, refuseGrowthOverQuota } from './enforce.ts';
 import { budgetBytes, tenantBytes } from './holders.ts';
 import { Reserve } from './reserve.ts';
@@ -22,15 +23,14 @@ export function refuseOverShare(context: PlanContext, growth: Growth): Refused |
   const { state, scope, limits } = context;
   const { tenant } = scope;
   const reserve = state.feature(Reserve);
-  const total = budgetBytes(state);
-  const own = tenant === DEFAULT_TENANT ? 0 : tenantBytes(state, tenant);
-  if (growth.bytes <= roomOf(tenant, { max: limits.stateBytesMax, total, own })) {
+  const usage = usageOf(context);
+  const { total, own } = usage;
+  if (growth.bytes <= roomOf(tenant, usage)) {
     reserve.release(tenant);
     return undefined;
   }
   const parts = partsByHolder(growth);
-  if (parts.length > 0 && reserve.take(context, parts, growth.isFinishing === true))
-    return undefined;
+  if (parts.length > 0 && reserve.take(context, parts, growth)) return undefined;
   const excess =
     total + growth.bytes > limits.stateBytesMax
       ? `the state takes ${total} bytes, and ${growth.bytes} more would exceed its memory budget`
@@ -40,6 +40,16 @@ export function refuseOverShare(context: PlanContext, growth: Growth): Refused |
     'run `queen-ts doctor` to see what holds it, then finish or cancel jobs, remove finished ones with `queen-ts job remove` ' +
     'or the queue option keepFinishedJobs, delete keys or timers, keep records and keys for less time, or raise QUEEN_STATE_MAX_BYTES';
   return { kind: 'refused', code: 'state_full', message };
+}
+
+/** Whether growth fits without the reserve. */
+export function fitsShare(context: PlanContext, bytes: number): boolean {
+  return bytes <= roomOf(context.scope.tenant, usageOf(context));
+}
+
+function usageOf({ state, scope: { tenant }, limits }: PlanContext): Usage {
+  const own = tenant === DEFAULT_TENANT ? 0 : tenantBytes(state, tenant);
+  return { max: limits.stateBytesMax, total: budgetBytes(state), own };
 }
 
 /** The holders that grow, each once. Empty if a part has no holder. */

@@ -12,17 +12,18 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { WORK } from '../../../state/work.ts';
 import { queueHolder } from '../../quotas/holders.ts';
+import { fitsShare } from '../../quotas/state-growth.ts';
 import { NOT_HELD, holderOf, jobToChange, markOf } from '../change.ts';
 import { awaitedBy, hasFailed, link, storeList, unlink } from '../dependencies/links.ts';
 import type { Dependency } from '../dependencies/links.ts';
 import { retainedRow } from '../places.ts';
-import { SIDE } from '../records/keys.ts';
-import { JOB_FLAG, PRIORITY_SHIFT, isOpenState, isSuspended } from '../records/record.ts';
+import { SIDE, sideKey } from '../records/keys.ts';
+import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { fitProgress } from '../records/room.ts';
 import { LEADER_LACKS_KEY, lacksKeyFor, sealSecret } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { updateJob } from '../records/write.ts';
+import { setSide, updateJob } from '../records/write.ts';
 import { prepareJobs } from '../submit/admit.ts';
 import { refuseDeadlock } from './deadlock.ts';
 import { holdSuspended } from './suspension.ts';
@@ -47,8 +48,16 @@ export function planStep(
   if (lacksKeyFor(state, job)) return LEADER_LACKS_KEY;
   const priority = job.flags >>> PRIORITY_SHIFT;
   const items = sent.items.map((it) => ({ ...it, priority: it.priority ?? priority }));
-  const command = { ...sent, items };
-  const submit = prepareJobs(context, command);
+  let command = { ...sent, items };
+  let submit = prepareJobs(context, command);
+  if (
+    submit.kind !== 'refused' &&
+    !fitsShare(context, submit.growthBytes + linkBytesOf(context, command))
+  ) {
+    // The reserve must come back for the next steps. A child's record still lasts while its parent needs it.
+    command = { ...sent, items: items.map((it) => ({ ...it, keepSeconds: 1 })) };
+    submit = prepareJobs(context, command);
+  }
   if (submit.kind === 'refused') return submit;
   const refusal =
     refuseDeadlock(context, command, job, group!) ?? refuseRoom(context, job, command, submit);
@@ -77,15 +86,23 @@ function notHeld({ state }: Job): Refused {
   return isOpenState(state) ? NOT_HELD : { ...NOT_HELD, message };
 }
 
+function linkBytesOf({ scope }: PlanContext, { items }: JobsCommand): number {
+  return (items.length + 2) * (LINK_BYTES + scope.tenant.length);
+}
+
 /** A step finishes work, as a transaction with an ack does, so it may use the reserve. */
 function refuseRoom(
   context: PlanContext,
   job: Job,
-  { items, step }: JobsCommand,
+  command: JobsCommand,
   { cost, growthBytes, growthParts }: PreparedRider<JobsOutcome>,
 ): Refused | undefined {
-  const { scope, quotas } = context;
-  const linkBytes = (items.length + 2) * (LINK_BYTES + scope.tenant.length);
+  const { state, scope, quotas } = context;
+  const { items, step } = command;
+  const jobs = state.feature(Jobs);
+  let rank = 0;
+  for (let it: Job | undefined = job; it !== undefined; it = jobs.get(it.parent)) rank += it.step;
+  const linkBytes = linkBytesOf(context, command);
   const dataBytes = items.length * LISTED_BYTES + utf8Size(step!.state ?? '');
   return (
     admitCost(context, {
@@ -96,6 +113,7 @@ function refuseRoom(
     quotas.refuseStateGrowth(context, {
       bytes: growthBytes + linkBytes,
       isFinishing: true,
+      rank,
       parts: () => [...growthParts!(), { holder: queueHolder(scope, job.queue), bytes: linkBytes }],
     })
   );
@@ -115,12 +133,15 @@ function suspend(
   const list = ids.map((id): Dependency => [id, jobs.serialOf(job.tenant, id)]);
   const isDoomed = !step.continues && list.some(([, child]) => hasFailed(jobs, child));
   unlink(context, job);
+  // The submitter of a follow-up has not named the job before it, so no later step may read that result.
+  const dropped = job.step === 0 && hasFlag(job, JOB_FLAG.TOLERANT) ? JOB_FLAG.DEPENDENT : 0;
+  if (dropped !== 0) setSide(context, sideKey(job.tenant, SIDE.DEPENDENCIES, serial));
   storeList(context, job, SIDE.CHILDREN, list);
   const carried = step.state && `{"stepState":${step.state}}`;
   updateJob(context, job, {
     state: 'waiting',
     flags:
-      (job.flags & ~(JOB_FLAG.TOLERANT | JOB_FLAG.CHILD_FAILED | JOB_FLAG.KV_WORKER)) |
+      (job.flags & ~(JOB_FLAG.TOLERANT | JOB_FLAG.CHILD_FAILED | JOB_FLAG.KV_WORKER | dropped)) |
       JOB_FLAG.SUSPENDED |
       (step.continues ? JOB_FLAG.TOLERANT : 0) |
       (isDoomed ? JOB_FLAG.CHILD_FAILED : 0),

@@ -1,0 +1,54 @@
+// A backlog of parents that has filled the state budget is worked off.
+
+import { expect, it } from 'vitest';
+import { ackOf } from './over-http.ts';
+import { scene } from './pipeline-scene.ts';
+
+/** Submits parents until the budget refuses one, and returns their number. */
+async function fill(s): Promise<number> {
+  let count = 0;
+  const parents = (length: number) =>
+    Array.from({ length }, (_, i) => ({ partition: `p${count + i}`, payload: { level: 0 } }));
+  for (const length of [50, 1])
+    while ((await s.submit(...parents(length))).status === 201) count += length;
+  return count;
+}
+
+it.each([
+  { name: 'one step', levels: 1, steps: 1 },
+  { name: 'three steps', levels: 1, steps: 3 },
+  { name: 'three levels', levels: 3, steps: 1 },
+])('works off pipelines of $name', async ({ levels, steps }) => {
+  const s = await scene('ordered', {}, { QUEEN_STATE_MAX_BYTES: 120_000 });
+  let left = await fill(s);
+  let [count, idleMinutes] = [0, 0];
+  /** Like a worker, it ends what it can. After a refusal it skips the other steps of that kind. */
+  const work = async (queue: string): Promise<void> => {
+    const [acknowledgments, refused] = [[], new Set()];
+    for (const message of await s.pop('batch=1000&partitions=1000', queue)) {
+      const { data, jobStep = 0 } = message;
+      const ack = (more) =>
+        acknowledgments.push(ackOf({ ...message, consumerGroup: undefined }, more));
+      const kind = `${data.level} ${jobStep}`;
+      if (data.level === levels || jobStep === steps) {
+        left -= Number(data.level === 0);
+        idleMinutes = 0;
+        ack({ result: 1 });
+        continue;
+      }
+      const payload = { level: data.level + 1 };
+      const children = [{ queue: 'c', partition: `c${count++}`, payload }];
+      const { code } = refused.has(kind) ? { code: 'state_full' } : await s.step(message, children);
+      if (code === undefined) continue;
+      expect(code).toBe('state_full');
+      refused.add(kind);
+      ack({ status: 'retry' });
+    }
+    await s.post('/ack/batch', { consumerGroup: 'g', acknowledgments });
+  };
+  for (; left > 0 && idleMinutes < 8; idleMinutes += 1) {
+    for (const queue of ['q', 'c']) await work(queue);
+    await s.clock.advance(61_000);
+  }
+  expect(left).toBe(0);
+});
