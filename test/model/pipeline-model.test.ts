@@ -121,7 +121,9 @@ class Run {
     const job = free.find((it) => it.payload === message.data);
     expect([job?.id, message.step ?? 0]).toEqual([job.id, job.step]);
     if (job.step > 0) {
-      const { jobs } = completed(readDependencies(this.#driver.engine.view(0), job.id, undefined));
+      const { jobs } = completed(
+        readDependencies(this.#driver.engine.view(0), job.id, undefined, job.step),
+      );
       expect(jobs.map(({ id }) => id)).toEqual(job.needs.map(({ id }) => id));
       for (const [i, it] of jobs.entries())
         expect(it.hasFailed).toBe(job.needs[i].state !== 'completed');

@@ -1,36 +1,10 @@
 // Steps and children over plain HTTP.
 
-import { describe, expect, it, vi } from 'vitest';
-import { GROUP, start } from './over-http.ts';
+import { describe, expect, it } from 'vitest';
+import { GROUP, ackOf } from './over-http.ts';
+import { child, idsOf, scene } from './pipeline-scene.ts';
 
 const KEY = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
-const child = (id: string, more = {}) => ({ id, queue: 'c', partition: id, payload: id, ...more });
-const idsOf = (messages) =>
-  messages.map((it) => `${it.jobId ?? it.data}${it.jobStep ?? ''}`).join(' ');
-
-async function scene(mode, options = {}, env = {}) {
-  const s = await start(options, mode, env);
-  const step = (message, children, more = {}) =>
-    s.post(`/jobs/${message.jobId}/children`, { leaseId: message.leaseId, children, ...more });
-  const until = (ids: string, states: string) =>
-    vi.waitFor(async () => expect(await s.states(ids)).toBe(states));
-  const next = (query = 'batch=1', queue = 'q') =>
-    vi.waitUntil(async () => (await s.pop(query, queue))[0]);
-  /** Ends the next children. An outcome is a result, or `dlq`. */
-  const finish = async (outcomes) => {
-    for (const [id, outcome] of Object.entries(outcomes)) {
-      const message = await vi.waitUntil(
-        async () =>
-          (await s.get(`/pop/queue/c/partition/${id}?consumerGroup=g&wait=false`)).messages?.[0],
-      );
-      await s.ack(
-        message,
-        outcome === 'dlq' ? { status: 'dlq', error: 'boom' } : { result: outcome },
-      );
-    }
-  };
-  return { ...s, step, until, next, finish };
-}
 
 describe.each(['ordered', 'pop'])('a pipeline in %s mode', (mode) => {
   it('keeps its place, and runs its next step with the results and the state', async () => {
@@ -349,4 +323,87 @@ it('does not report the wait for children as the age of an unsettled message', a
   await s.next();
   await s.clock.advance(60_000);
   expect(await oldestSeconds()).toBeCloseTo(60, -1);
+});
+
+describe('an ack without a lease', () => {
+  const NO_LEASE = { leaseId: undefined };
+
+  it.each(['waits for its children', 'is due for its next step'])(
+    'passes no parent that %s',
+    async (when) => {
+      const s = await scene('ordered');
+      await s.submit('p', 'later');
+      const [parent, later] = await s.pop();
+      await s.step(parent, [child('a')]);
+      const isDue = when.includes('due');
+      if (isDue) await s.finish({ a: 1 });
+      for (const message of [later, parent]) {
+        expect((await s.ack(message, NO_LEASE))[0]).toMatchObject({ success: false });
+        const operations = [{ type: 'ack', ...ackOf(message, NO_LEASE) }];
+        expect((await s.post('/transaction', { operations })).success).toBe(false);
+      }
+      expect(await s.states('p later')).toBe('waiting waiting');
+      if (!isDue) await s.finish({ a: 1 });
+      expect(idsOf([await s.next()])).toBe('p1');
+    },
+  );
+
+  it('passes no such parent behind other messages, and still completes those', async () => {
+    const s = await scene('ordered');
+    await s.submit('before', 'p', 'later');
+    const [before, parent, later] = await s.pop();
+    await s.step(parent, []);
+    await s.clock.advance(1000);
+    const acknowledgments = [before, later].map((it) =>
+      ackOf(it, { ...NO_LEASE, consumerGroup: undefined }),
+    );
+    await s.post('/ack/batch', { consumerGroup: 'g', acknowledgments });
+    expect(await s.states('before p later')).toBe('completed waiting waiting');
+  });
+});
+
+describe('a child that two parents share by its key', () => {
+  async function shared() {
+    const s = await scene('pop');
+    await s.submit('p', 'r');
+    for (const id of ['a', 'b']) await s.step(await s.next(), [child(id, { key: 'k' })]);
+    await s.post('/jobs/p/cancel');
+    await s.clock.advance(1000);
+    return s;
+  }
+
+  it('goes on for the second when the first is cancelled', async () => {
+    const s = await shared();
+    expect(await s.states('p r a')).toBe('cancelled waiting waiting');
+    await s.finish({ a: 1 });
+    expect(idsOf([await s.next()])).toBe('r1');
+  });
+
+  it('is cancelled with the last of them', async () => {
+    const s = await shared();
+    await s.post('/jobs/r/cancel');
+    await s.until('p r a', 'cancelled cancelled cancelled');
+  });
+});
+
+it('gives the results of the dependencies to a worker that names no step', async () => {
+  const s = await scene('ordered');
+  await s.submit(child('d'), { id: 'p', dependsOn: ['d'] });
+  await s.finish({ d: 'of the dependency' });
+  await s.step(await s.next(), [child('a')]);
+  await s.finish({ a: 'of the child' });
+  await s.next();
+  expect((await s.get('/jobs/p/results')).text).toBe('{"results":["of the dependency"]}');
+  expect((await s.get('/jobs/p/results?step=1')).results).toEqual(['of the child']);
+  expect((await s.get('/jobs/p/results?step=2')).code).toBe('job_not_held');
+});
+
+it('gives no step of a follow-up the result of the job before it', async () => {
+  const s = await scene('ordered');
+  await s.submit({ key: 'k' }, { id: 'p', key: 'k', followUp: true });
+  await s.ack(await s.next(), { result: 'not named' });
+  await s.step(await s.next(), []);
+  await s.next();
+  for (const query of ['', '?step=0'])
+    expect((await s.get(`/jobs/p/results${query}`)).results).toEqual([]);
 });

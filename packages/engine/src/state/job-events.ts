@@ -97,8 +97,8 @@ export interface JobEvents {
   unsuspendedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number;
   /** If the message that a group would get next is such a job, holds it back until it goes on, and returns true. */
   holdSuspended(at: GroupAt, offset: number): boolean;
-  /** Whether a message is an open job of the group that has ended a step. */
-  isPastFirstStep(at: GroupAt, offset: number): boolean;
+  /** As `unsuspendedEnd`, for the open jobs of the group that have ended a step. */
+  unsteppedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number;
   /** Whether only cancellations have created and moved a cursor. */
   isProvisional(at: GroupAt): boolean;
   /** Deletes one of the cursors that a group has only because of cancelled jobs. Returns false if it has none. */

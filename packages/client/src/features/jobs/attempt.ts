@@ -199,16 +199,20 @@ export class Attempt {
     const { jobRoutes } = this.#host;
     try {
       const path = api`/jobs/${this.#id}/results`;
+      const { jobStep } = this.#message;
+      const step = jobStep === undefined ? '' : `&step=${jobStep}`;
       const results: unknown[] = [];
       const errors: Context['errors'][number][] = [];
       for (let next: number | undefined = 0; next !== undefined;) {
-        const page: ResultPage = await jobRoutes.send(hasPages ? `${path}?from=${next}` : path);
+        const page: ResultPage = await jobRoutes.send(
+          hasPages ? `${path}?from=${next}${step}` : path,
+        );
         results.push(...page.results);
         errors.push(...(page.errors ?? []));
         this.#context.state = page.stepState;
         ({ next } = page);
       }
-      Object.assign(this.#context, { results, errors, step: this.#message.jobStep ?? 0 });
+      Object.assign(this.#context, { results, errors, step: jobStep ?? 0 });
     } catch (error) {
       // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
       const isGone = (error as QueenError).code === 'job_not_found';

@@ -448,9 +448,8 @@ export class JobTracker implements JobEvents {
     return holdSuspended(this.#context, at, offset);
   }
 
-  isPastFirstStep(at: GroupAt, offset: number): boolean {
-    const job = this.#jobAt(at, offset);
-    return job !== undefined && job.step > 0 && isOpenState(job.state);
+  unsteppedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number {
+    return unsuspendedEnd(this.#state, at, [from, toExclusive], countMax, 'steppedFrom');
   }
 
   isProvisional(at: GroupAt): boolean {

@@ -4,6 +4,7 @@
 import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS } from '@queen-ts/protocol';
 import type { AckCommand } from '@queen-ts/protocol';
 import type { DeadLetterRange } from '../../state/dead-letters.ts';
+import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -18,6 +19,9 @@ const DEAD_LETTERS_SEARCHED_MAX = 65_536;
 
 /** The cost of looking at one dead letter, in bytes. */
 const DEAD_LETTER_COST_BYTES = 16;
+
+/** The parents of other groups that an ack without a lease may pass. */
+const PARENTS_SEARCHED_MAX = 1000;
 
 /** The cursor of a target's group in its partition. */
 interface FoundCursor {
@@ -165,8 +169,25 @@ function resolveTarget(
   const removedTo = Math.min(partitions.logStart.get(partitionRow), toExclusive);
   const isHeld = command.acceptsLate ? isLeased : cursors.isLeased(cursorRow, context.state.nowUs);
   const removed = isHeld && heldFrom < removedTo ? removedTo - 1 : -1;
+  if (!isLeased && queue.jobCount > 0)
+    refuseFromParent(context, work, { group, row: partitionRow }, from);
   const marks = collectMarks(context, work, { queue, partitionRow, next: from, isWhole, removed });
   return marks === undefined ? undefined : { queue, cursorRow, marks, command };
+}
+
+/** No worker holds the next step of a parent while the cursor has no lease, so no ack may complete or pass it. */
+function refuseFromParent(
+  { state, matcher, jobs }: PlanContext,
+  { target, verdicts }: AckWork,
+  at: GroupAt,
+  next: number,
+): void {
+  const from = Math.max(next, state.partitions.logStart.get(at.row));
+  const last = target.items.reduce((max, _, i) => Math.max(max, matcher.offset(i)), -1);
+  const end = jobs.unsteppedEnd(at, from, last + 1, PARENTS_SEARCHED_MAX);
+  target.items.forEach((item, position) => {
+    if (matcher.offset(position) >= end) verdicts.errors[item] = ACK_ERROR.INVALID_LEASE;
+  });
 }
 
 function namesNoLease(command: AckCommand, item: number): boolean {

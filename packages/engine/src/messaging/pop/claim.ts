@@ -114,7 +114,8 @@ function claimOrdered(
   if (visibleTo < 0) return 'window';
   if (start >= visibleTo) return 'delayed';
   // Conflation does not skip a pipeline that has started.
-  if (hasJobs && group.conflation && jobs.isPastFirstStep(target, start)) visibleTo = start + 1;
+  if (hasJobs && group.conflation && jobs.unsteppedEnd(target, start, start + 1, 1) === start)
+    visibleTo = start + 1;
   const freeTo = hasJobs
     ? jobs.unsuspendedEnd(target, start, visibleTo, claiming.messagesLeft)
     : visibleTo;

@@ -154,9 +154,10 @@ export async function showResults(edge: Edge, exchange: Exchange): Promise<Respo
   if (sent !== undefined && !/^\d{1,4}$/.test(sent))
     throw new QueryError('query parameter from must be 0, or the "next" of the previous page');
   const from = sent === undefined ? undefined : Number(sent);
+  const step = queryOf(exchange).int32('step');
   const { jobs, next, parent, continues } = await readState(
     edge,
-    (view) => readDependencies(view, id, from),
+    (view) => readDependencies(view, id, from, step),
     'leader',
   );
   const { opener } = edge.encryption;

@@ -240,6 +240,12 @@ const ROUTES: readonly RouteRecord[] = [
           'Asks for a page of about 4 MiB, from this position on. Without it, the results may total 64 MiB.',
         schema: { type: 'integer' },
       },
+      {
+        name: 'step',
+        description:
+          'The `jobStep` of the delivery. Without it, a job that has dependencies gets their results in every step.',
+        schema: { type: 'integer' },
+      },
     ],
     responses: {
       200: {
@@ -249,7 +255,7 @@ const ROUTES: readonly RouteRecord[] = [
       },
       400: BAD_QUERY,
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby', 'too_large'],
+    errors: [...JOB_READ_ERRORS, 'job_not_found', 'job_not_held', 'standby', 'too_large'],
     handler: (edge) => (exchange) => showResults(edge, exchange),
   },
   {

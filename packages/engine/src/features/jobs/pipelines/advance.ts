@@ -11,24 +11,34 @@ import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
-import { chargeWork } from '../../../state/work.ts';
+import { firstKeys } from '../../../state/scans.ts';
+import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
 import { cancelJob } from '../cancellation/cancel.ts';
 import { CatchUp } from '../catch-up.ts';
 import { awaitedBy, failureOf, firstFailed, link, unlink } from '../dependencies/links.ts';
 import { awaitChildrenAgain } from '../dependencies/repair.ts';
 import { groupsAt, isAhead } from '../places.ts';
-import { lastNumber, numbersKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, isOpenState } from '../records/record.ts';
+import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { JOB_FLAG, hasFlag, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { cancelDescendantsLater, setSide, storeJob, updateJob } from '../records/write.ts';
+import {
+  cancelDescendantsLater,
+  isAbandoned,
+  setSide,
+  storeJob,
+  updateJob,
+} from '../records/write.ts';
 import { isDeadlocked } from './deadlock.ts';
 import { unsuspendedEnd } from './suspension.ts';
 
 /** How long a parent waits for room for its dead letter. */
 const NO_ROOM_WAIT_US = 1_000_000;
+
+/** How many of the jobs that wait for a child are searched for another parent. */
+const WAITERS_SEARCHED_MAX = 256;
 
 /** Handles a waiting parent that is due. */
 export function advanceParent(context: PlanContext, job: Job): void {
@@ -119,10 +129,37 @@ function reject(context: PlanContext, at: GroupAt, offset: number, error: string
 export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row): void {
   const jobs = context.state.feature(Jobs);
   const serial = jobs.lists.byParent.floor([lastNumber(key), lastNumber(value)], 1)?.[1];
-  if (serial === undefined) return setSide(context, key);
+  if (serial === undefined) {
+    setSide(context, key);
+    return abortShared(context, jobs.get(lastNumber(key)));
+  }
   setSide(context, key, numbersKey(serial - 1), deadlineUs);
   const child = new CatchUp(context).of(jobs.get(serial)!);
-  if (isOpenState(child.state))
+  if (!isOpenState(child.state)) {
+    if (child.step > 0) cancelDescendantsLater(context, child);
+  } else if (!isShared(context.state, child))
     cancelJob(context, child, { error: plainError('its parent has ended') });
-  else if (child.step > 0) cancelDescendantsLater(context, child);
+}
+
+/** Whether another job has named a child among its own, and still waits for it. */
+function isShared(state: State, { tenant, serial, parent }: Job): boolean {
+  const jobs = state.feature(Jobs);
+  const links = firstKeys(jobs.side, sideKey(tenant, SIDE.WAITER, serial), WAITERS_SEARCHED_MAX);
+  return links.some((it) => {
+    chargeWork(state, WORK.ROW);
+    return lastNumber(it) !== parent && isSuspended(jobs.get(lastNumber(it)));
+  });
+}
+
+/** The children of other parents that went on only for this job are cancelled now. */
+function abortShared(context: PlanContext, job: Job | undefined): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  for (const [, serial] of job ? awaitedBy(state, job) : []) {
+    chargeWork(state, WORK.ROW);
+    const child = isOpenState(jobs.stateOf(serial)) ? jobs.get(serial)! : undefined;
+    if (!child?.parent || child.parent === job!.serial) continue;
+    if (isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child))
+      cancelDescendantsLater(context, { tenant: child.tenant, serial: child.parent });
+  }
 }

@@ -23,17 +23,18 @@ import { JOB_FLAG, hasFlag, isJobFor } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { setSide, storeJob } from '../records/write.ts';
 
-/** See `JobEvents.unsuspendedEnd`. */
+/** See `JobEvents.unsuspendedEnd` and `unsteppedEnd`. */
 export function unsuspendedEnd(
   state: State,
   { group, row }: GroupAt,
   [from, toExclusive]: readonly [number, number],
   countMax: number,
+  find: 'suspendedFrom' | 'steppedFrom' = 'suspendedFrom',
 ): number {
   const jobs = state.feature(Jobs);
   let offset = from;
   for (let left = Math.max(1, countMax); left > 0; left -= 1) {
-    const found = jobs.places.suspendedFrom(placeAt(state, row, offset));
+    const found = jobs.places[find](placeAt(state, row, offset));
     if (found === undefined || found.offset >= toExclusive) return toExclusive;
     if (isJobFor(jobs.get(found.serial)!, group.name)) return found.offset;
     offset = found.offset + 1;

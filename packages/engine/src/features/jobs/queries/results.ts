@@ -3,7 +3,7 @@
 import { BrokerError } from '@queen-ts/protocol';
 import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
-import { awaitedBy } from '../dependencies/links.ts';
+import { awaitedBy, dependenciesOf } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
 import { JOB_FLAG, hasFlag, isPending, isResultLost } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -29,18 +29,23 @@ interface Results {
 
 /**
  * Reads all of them, or a page from a position on. The caller that has named them could see them, and has passed their
- * results on to whoever sees the job. Throws `job_not_found` or `too_large`.
+ * results on to whoever sees the job. Throws `job_not_found`, `job_not_held` or `too_large`.
+ * @param step the step that the caller runs. A worker that knows no steps names none, and expects the dependencies.
  */
 export function* readDependencies(
   view: EngineView,
   id: string,
   from: number | undefined,
+  step?: number,
 ): Read<Results> {
   const owner = requireJob(view, id);
-  const isParent = owner.step > 0;
-  const isTolerant = hasFlag(owner, JOB_FLAG.TOLERANT);
+  if (step && step !== owner.step)
+    throw new BrokerError('job_not_held', `the job is at step ${owner.step}, not at step ${step}`);
+  const isParent = (step ?? (hasFlag(owner, JOB_FLAG.DEPENDENT) ? 0 : owner.step)) > 0;
+  const isTolerant = hasFlag(owner, JOB_FLAG.TOLERANT) && (isParent || owner.step === 0);
   // The submitter of a follow-up has not named the job before it.
-  const list = isTolerant && !isParent ? [] : awaitedBy(view.state, owner).slice(from);
+  const named = isTolerant || isParent ? [] : dependenciesOf(view.state, owner);
+  const list = (isParent ? awaitedBy(view.state, owner) : (named ?? [])).slice(from);
   const get = (serial: number): Job | undefined => jobsOfView(view).get(serial);
   if (from === undefined) {
     view.charge(list.length * JOB_READ_UNITS);

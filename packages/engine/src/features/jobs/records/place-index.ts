@@ -9,6 +9,7 @@ import {
   JOB_FLAG,
   hasFlag,
   isCancelledJob,
+  isOpenState,
   isPending,
   isSuspended,
   isWithheld,
@@ -35,6 +36,8 @@ export class PlaceIndex {
   readonly #withheld: SortedRows;
   /** (partition, offset, serial) of the jobs that wait for their children. */
   readonly #suspended: SortedRows;
+  /** The same of the open jobs that have ended a step. */
+  readonly #stepped: SortedRows;
   /** (queue, serial) of the failed jobs that keep their message. */
   readonly #kept: SortedRows;
   /** (partition, offset, 1 if it is a former place, serial) of the other messages of jobs that can still be cancelled. */
@@ -49,6 +52,7 @@ export class PlaceIndex {
     this.#active = new SortedRows(4, budget);
     this.#withheld = new SortedRows(2, budget);
     this.#suspended = new SortedRows(3, budget);
+    this.#stepped = new SortedRows(3, budget);
     this.#kept = new SortedRows(2, budget);
     this.#dormant = new SortedRows(4, budget);
   }
@@ -80,6 +84,12 @@ export class PlaceIndex {
   suspendedFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
     if (this.#suspended.count === 0) return undefined;
     const row = this.#suspended.ceiling([partition, offset], 1);
+    return row && { queue, partition, offset: row[1]!, serial: row[2]! };
+  }
+
+  /** The same for an open job that has ended a step. */
+  steppedFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
+    const row = this.#stepped.ceiling([partition, offset], 1);
     return row && { queue, partition, offset: row[1]!, serial: row[2]! };
   }
 
@@ -115,6 +125,7 @@ export class PlaceIndex {
     const isAlike =
       isWithheld(old) === isWithheld(job) &&
       isSuspended(old) === isSuspended(job) &&
+      isStepped(old) === isStepped(job) &&
       old?.group === job?.group;
     const kept = isAlike ? sharedPlaces(before, after) : 0;
     for (let i = kept; i < before.length; i += 1) this.#placeActive(old!, before[i]!, -1);
@@ -144,6 +155,7 @@ export class PlaceIndex {
     this.#active.toggle([queue, partition, offset, job.serial], change);
     if (isWithheld(job)) this.#withheld.toggle([partition, offset], change);
     if (isSuspended(job)) this.#suspended.toggle([partition, offset, job.serial], change);
+    if (isStepped(job)) this.#stepped.toggle([partition, offset, job.serial], change);
     if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealed, queue, change);
     if (job.group !== undefined) this.#countGroup(queue, job.group, change);
     this.count(queue, change);
@@ -155,6 +167,10 @@ export class PlaceIndex {
     addTo(groups, group, change);
     if (groups.size === 0) this.#namedGroups.delete(queue);
   }
+}
+
+function isStepped(job: Job | undefined): boolean {
+  return job !== undefined && job.step > 0 && isOpenState(job.state);
 }
 
 /** A cancelled job must not be delivered, and a skipped one runs again if a seek brings it back. */

@@ -134,14 +134,20 @@ function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): v
     ? old.places
     : [])
     setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
-  const isAbandoned = job
-    ? job.state !== old.state && !['waiting', 'running', 'completed', 'failed'].includes(job.state)
-    : isOpenState(old.state);
-  if (isAbandoned) cancelDescendantsLater(context, old);
+  if (job ? job.state !== old.state && isAbandoned(job.state) : isOpenState(old.state))
+    cancelDescendantsLater(context, old);
+}
+
+/** Whether a parent in this state takes its descendants with it. */
+export function isAbandoned(state: JobState | undefined): boolean {
+  return state !== undefined && !['waiting', 'running', 'completed', 'failed'].includes(state);
 }
 
 /** Schedules the cancellation of a job's open descendants. */
-export function cancelDescendantsLater(context: PlanContext, { tenant, serial }: Job): void {
+export function cancelDescendantsLater(
+  context: PlanContext,
+  { tenant, serial }: Pick<Job, 'tenant' | 'serial'>,
+): void {
   setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(BEYOND), context.state.nowUs);
 }
 
