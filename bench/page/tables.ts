@@ -45,9 +45,11 @@ const BROKERS = {
 const LOADS = ['Entity load', '1 per push', '100 per push'];
 const RATES = ['entity load', 'batch 1', 'batch 100'].map((load) => `${load}, acked (msg/s)`);
 const RANKS = ['p50', 'p99'].map((rank) => `500 msg/s, push ${rank} (ms)`);
-const BULK_CLUSTERS = [
-  ['100,000 partitions', edgeName('bulk', 100_000, 'cluster'), 100_000],
-  ['Ten million partitions', edgeName('bulk', 10_000_000, 'prefilled cluster'), 10_000_000],
+/** A label, and the contestants of `edge` and `saturation`. */
+const CLUSTERS = [
+  ['100,000 partitions', edgeName('bulk', 100_000, 'cluster'), saturationName(100_000)],
+  ['Ten million partitions', edgeName('bulk', 1e7, 'prefilled cluster'), saturationName(1e7)],
+  ['Entity load', edgeName('entity', 100_000, 'cluster'), saturationName(100_000, 0, 'entity')],
 ] as const;
 /** A rate that a whole cluster reaches on two cores. */
 const CHECK_RATE = 20_000;
@@ -90,9 +92,7 @@ const TABLES: Record<string, Table> = {
   ],
   projection: [
     ['Messages per second', 'Serial limit', `Limit of ${PROJECTED_CORES} cores`, 'Projection'],
-    Object.fromEntries(
-      BULK_CLUSTERS.map(([label, name, partitions]) => [label, projected(name, partitions)]),
-    ),
+    Object.fromEntries(CLUSTERS.map(([label, name, alone]) => [label, projected(name, alone)])),
   ],
   latency: [['Milliseconds', 'p50', 'p99'], peers(RANKS)],
   delivery: [
@@ -231,7 +231,7 @@ function steady(name: string): string[] {
 }
 
 function threadCosts(): Table[1] {
-  const rows = BULK_CLUSTERS.flatMap(([label, name]) =>
+  const rows = CLUSTERS.flatMap(([label, name]) =>
     ROLES.map((role) => {
       const cells = THREADS.map((kind) => `edge/${name}: ${role} ${kind.toLowerCase()} (µs)`);
       return [`${label}, ${role}`, cells] as const;
@@ -241,10 +241,10 @@ function threadCosts(): Table[1] {
 }
 
 function saturated(): Table[1] {
-  const rows = BULK_CLUSTERS.flatMap(([label, , partitions]) =>
+  const rows = CLUSTERS.flatMap(([label, , name]) =>
     SERIAL_THREADS.map((thread) => {
       const cells = [' (1/s)', ' (µs)', ', busy (%)'].map(
-        (it) => `saturation/${saturationName(partitions)}: ${thread}${it}`,
+        (it) => `saturation/${name}: ${thread}${it}`,
       );
       return [`${label}, ${thread}`, cells] as const;
     }),
@@ -252,19 +252,10 @@ function saturated(): Table[1] {
   return Object.fromEntries(rows);
 }
 
-function serialRate(
-  figureOf: (name: string) => number,
-  thread: string,
-  partitions: number,
-): number {
-  const name = `saturation/${saturationName(partitions)}: ${thread}`;
-  return figureOf(`${name} (1/s)`);
-}
-
-function projected(name: string, partitions: number): Cell[] {
+function projected(name: string, alone: string): Cell[] {
   return (['serial', 'allCores', 'lower'] as const).map((limit) => (figureOf) => {
     const limits = projection(
-      SERIAL_THREADS.map((thread) => serialRate(figureOf, thread, partitions)),
+      SERIAL_THREADS.map((thread) => figureOf(`saturation/${alone}: ${thread} (1/s)`)),
       (thread) => figureOf(`edge/${name}: ${thread} (µs)`),
       PROJECTED_CORES,
     );
