@@ -7,7 +7,7 @@ import { QueenError } from '@queen-ts/client';
 import { Outbox } from '@queen-ts/client/outbox';
 import type { RefusedRow, Relay } from '@queen-ts/client/outbox';
 import type { Command } from 'commander';
-import { brokerCommand, withBroker } from '../conventions/connection.ts';
+import { brokerCommand, parseUrls, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions, Session } from '../conventions/connection.ts';
 import { CliError } from '../conventions/exit.ts';
 import { withExamples } from '../conventions/help.ts';
@@ -23,6 +23,7 @@ interface Options extends ConnectionOptions {
 }
 
 interface RelayOptions extends Options {
+  readonly standbyUrl?: string;
   readonly listen: boolean;
   readonly poll?: number;
   readonly metricsPort?: number;
@@ -65,6 +66,7 @@ export function addOutbox(program: Command, context: CliContext): void {
     (options: Options) => showStatus(context, options),
   );
   const relay = withDatabase(brokerCommand(outbox, 'relay', 'send committed rows until Ctrl-C'))
+    .option('--standby-url <urls>', 'the standby, to move to once it is promoted', parseName)
     .option('--no-listen', 'only poll, for a pooler in transaction mode')
     .option(
       '--poll <duration>',
@@ -73,9 +75,13 @@ export function addOutbox(program: Command, context: CliContext): void {
     )
     .option('--metrics-port <port>', 'serve Prometheus metrics', wholeNumber(1, 65_535))
     .option('--metrics-host <address>', 'where to serve them (default: 127.0.0.1)', parseName)
-    .action((options: RelayOptions) =>
-      withBroker(context, options, (session) => runRelay(context, session, options)),
-    );
+    .action((options: RelayOptions) => {
+      const { standbyUrl } = options;
+      const standbyUrls = standbyUrl === undefined ? undefined : parseUrls(standbyUrl);
+      return withBroker(context, { ...options, standbyUrls }, (session) =>
+        runRelay(context, session, options),
+      );
+    });
   withExamples(relay, [
     'queen-ts outbox relay --database postgres://app@localhost/shop --metrics-port 9464',
   ]);

@@ -38,6 +38,8 @@ export interface ConnectionOptions extends OutputOptions {
 /** What a command, and not its user, chooses. */
 interface ClientChoices {
   readonly retryAttempts?: number;
+  /** The other site, for a command that outlasts a promotion. */
+  readonly standbyUrls?: readonly string[] | undefined;
   /** PEM text to trust, for a second cluster of the same command. */
   readonly authorities?: string | undefined;
   /** Replaces the parser that leaves payloads as text, if the command or the SDK looks into them. */
@@ -103,7 +105,7 @@ export async function withBroker(
   let isForeign = false;
   const log = (...parts: unknown[]): void => context.writeError(`${format(...parts)}\n`);
   const verbose = context.env['QUEEN_CLIENT_LOG'] === 'true' ? log : (): void => {};
-  const connect = (urls: readonly string[]): Queen =>
+  const connect = (urls: readonly string[], standbyUrls?: readonly string[]): Queen =>
     new Queen({
       retryAttempts: options.retryAttempts ?? RETRY_ATTEMPTS,
       retryDelayMillis: RETRY_DELAY_MS,
@@ -112,6 +114,7 @@ export async function withBroker(
         return (options.parseJson ?? parseJson)(text);
       },
       urls,
+      standbyUrls,
       bearerToken: target.token,
       ca: options.authorities ?? target.ca,
       timeoutMillis: options.timeout === 0 ? Infinity : options.timeout,
@@ -119,7 +122,7 @@ export async function withBroker(
       handleSignals: false,
       logger: { info: verbose, warn: verbose, error: log },
     });
-  const queen = connect(target.urls);
+  const queen = connect(target.urls, options.standbyUrls);
   const clients = [queen];
   const connectEach = (): Queen[] => {
     const added = target.urls.map((url) => connect([url]));
