@@ -4,6 +4,7 @@ import type { EffectOf } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { Priorities, decodeMark, unpassedFrom } from '../../state/pools/priorities.ts';
+import { isBehind } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork, partitionWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
@@ -59,18 +60,22 @@ export function applyPriority(state: State, effect: EffectOf<'prioritySet'>): vo
     if (group.seat?.isActive === true) group.offer(state.partitions.ordinal.get(row));
 }
 
-/** Removes a row that is due, unless a group may still get its message. */
+/** Removes a row that is due, unless a group may still get its message, or a route may still copy it. */
 export function reviewPriority(context: PlanContext, stored: Row): void {
   const { state } = context;
   const mark = decodeMark(stored);
   const row = state.partitions.numbers.get(mark.partition);
   const queue = state.queueOf(row);
   const groups = queue?.groups.filter((it) => it.isRegistered || it.cursors > 0) ?? [];
-  chargeWork(state, queue ? partitionWork(queue) : WORK.ROW);
+  const routes = queue?.routing?.readers ?? [];
+  const sourceCount = routes.reduce((sum, it) => sum + it.sources.length, 0);
+  chargeWork(state, sourceCount + (queue ? partitionWork(queue) : WORK.ROW));
   const isAwaited =
     queue !== undefined &&
     mark.offset >= state.partitions.logStart.get(row) &&
-    (groups.length === 0 || groups.some((it) => unpassedFrom(state, it, row) <= mark.offset));
+    (groups.length === 0 ||
+      routes.some(isBehind) ||
+      groups.some((it) => unpassedFrom(state, it, row) <= mark.offset));
   const waitSeconds = Math.min(2 * mark.waitSeconds, WAIT_SECONDS.MAX);
   const dueUs = state.nowUs + waitSeconds * US_PER_SECOND;
   context.emit({ ...mark, offset: isAwaited ? mark.offset : undefined, dueUs, waitSeconds });
