@@ -31,6 +31,8 @@ class Run {
   readonly #dice: Dice;
   readonly #driver: EngineDriver;
   readonly #isPopMode: boolean;
+  /** Whether parents name each other's children. The reach of a retry with dependents then depends on the order of background work. */
+  readonly #shares: boolean;
   readonly #jobs = [];
   /** By partition, the jobs whose messages are not settled. */
   readonly #lines = Object.fromEntries(PARTITIONS.map((it) => [it, []]));
@@ -43,6 +45,7 @@ class Run {
     this.#driver.checksRows = false;
     this.#driver.configure('q', { retryLimit: 1000, leaseTime: 10_000 });
     this.#isPopMode = this.#dice.chance(0.5);
+    this.#shares = seed % 3 === 0;
     const options = { backoffMs: [0], maxDeliveries: 0, invisibleMs: 300_000 };
     if (this.#isPopMode) setMode(this.#driver, { options });
   }
@@ -151,12 +154,19 @@ class Run {
       children.push(
         this.#newJob({ parent: job, needs: children.filter(() => this.#dice.chance(0.2)) }),
       );
+    const own = [...children];
+    // The id of another parent's child names that job.
+    const others = this.#jobs.filter(
+      (it) => it.parent && it.parent !== job && isOpen(it) && !it.isHeld,
+    );
+    if (this.#shares && others.length > 0 && this.#dice.chance(0.3))
+      children.push(this.#dice.pick(others));
     const continues = this.#dice.chance(0.3);
     const step = { id: job.id, continues, ...this.#holderOf(message) };
     const command = {
       ...jobsCommand(
-        children.map((it) => this.#itemOf(it)),
-        this.#driver.mintId(4),
+        children.map((it) => this.#itemOf(own.includes(it) ? it : { ...it, needs: [] })),
+        this.#driver.mintId(5),
       ),
       step,
     };
@@ -166,7 +176,7 @@ class Run {
     if (isStuck) return false;
     if (this.#dice.chance(0.3)) expect(this.#driver.plan(command).kind).toBe('jobs');
     this.#plan();
-    for (const it of children) this.#add(it);
+    for (const it of own) this.#add(it);
     Object.assign(job, {
       step: job.step + 1,
       needs: children,
@@ -197,13 +207,17 @@ class Run {
 
   #cancel(job): void {
     if (isOpen(job)) this.#end(job, 'cancelled');
-    for (const it of this.#jobs) if (it.parent === job) this.#cancel(it);
+    const isShared = (child) =>
+      isOpen(child) && this.#jobs.some((it) => it.waits && it.blockers.includes(child));
+    for (const it of this.#jobs) if (it.parent === job && !isShared(it)) this.#cancel(it);
+    for (const it of job.step > 0 ? job.needs : [])
+      if (isOpen(it) && it.parent.state === 'cancelled' && !isShared(it)) this.#cancel(it);
   }
 
   retry(): void {
     const failed = this.#jobs.filter((it) => it.state === 'failed');
     if (failed.length === 0) return;
-    const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5)];
+    const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5) && !this.#shares];
     const { retried } = this.#plan({ kind: 'retryJob', id: job.id, dependents });
     expect(retried).toBe(this.#reopen(job));
     if (retried && dependents) this.#reopenDependents(job);

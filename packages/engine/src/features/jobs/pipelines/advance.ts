@@ -130,11 +130,16 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   const jobs = context.state.feature(Jobs);
   const serial = jobs.lists.byParent.floor([lastNumber(key), lastNumber(value)], 1)?.[1];
   if (serial === undefined) {
-    setSide(context, key);
-    return abortShared(context, jobs.get(lastNumber(key)));
+    const orphan = orphanOf(context.state, jobs.get(lastNumber(key)));
+    if (orphan === undefined) return setSide(context, key);
+    return abort(context, orphan);
   }
   setSide(context, key, numbersKey(serial - 1), deadlineUs);
-  const child = new CatchUp(context).of(jobs.get(serial)!);
+  abort(context, jobs.get(serial)!);
+}
+
+function abort(context: PlanContext, job: Job): void {
+  const child = new CatchUp(context).of(job);
   if (!isOpenState(child.state)) {
     if (child.step > 0) cancelDescendantsLater(context, child);
   } else if (!isShared(context.state, child))
@@ -151,15 +156,14 @@ function isShared(state: State, { tenant, serial, parent }: Job): boolean {
   });
 }
 
-/** The children of other parents that went on only for this job are cancelled now. */
-function abortShared(context: PlanContext, job: Job | undefined): void {
-  const { state } = context;
+/** A child of another parent that has gone on only for this job. */
+function orphanOf(state: State, job: Job | undefined): Job | undefined {
   const jobs = state.feature(Jobs);
-  for (const [, serial] of job ? awaitedBy(state, job) : []) {
+  for (const [, serial] of job ? awaitedBy(state, job).toReversed() : []) {
     chargeWork(state, WORK.ROW);
     const child = isOpenState(jobs.stateOf(serial)) ? jobs.get(serial)! : undefined;
-    if (!child?.parent || child.parent === job!.serial) continue;
-    if (isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child))
-      cancelDescendantsLater(context, { tenant: child.tenant, serial: child.parent });
+    if (child?.parent && isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child))
+      return child;
   }
+  return undefined;
 }

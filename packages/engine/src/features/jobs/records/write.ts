@@ -144,10 +144,7 @@ export function isAbandoned(state: JobState | undefined): boolean {
 }
 
 /** Schedules the cancellation of a job's open descendants. */
-export function cancelDescendantsLater(
-  context: PlanContext,
-  { tenant, serial }: Pick<Job, 'tenant' | 'serial'>,
-): void {
+export function cancelDescendantsLater(context: PlanContext, { tenant, serial }: Job): void {
   setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(BEYOND), context.state.nowUs);
 }
 
