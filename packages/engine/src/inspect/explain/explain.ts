@@ -8,7 +8,7 @@ import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { readCursor } from '../../messaging/groups/cursor-row.ts';
-import { poolPlaceOf } from '../../messaging/pools/queries.ts';
+import { groupsOfPool, poolPlaceOf } from '../../messaging/pools/queries.ts';
 import type { PoolPlace } from '../../messaging/pools/queries.ts';
 import * as shared from '../../messaging/pop-mode/delivery-limit.ts';
 import { mustBeAlone } from '../../messaging/pop/expiries.ts';
@@ -111,7 +111,7 @@ export function* readExplanation(
     view.state
       .feature(DeliveryNotes)
       .skipped(queue.tenant, { group: group.number, partition: number }, LISTED_OFFSETS_MAX);
-  const pool = poolPlaceOf(view, at);
+  const pool = poolPlaceOf(view, { ...at, hasLeases: reader.hasLeases });
   const isTried = cursorRow !== 0 && described.pending > 0;
   const head = group && headOffsetOf(view.state, group, row);
   return {
@@ -135,7 +135,10 @@ export function* readExplanation(
 export function* readReader(view: EngineView, queue: QueueState, name: string): Read<Reader> {
   const group = queue.groupByName(name);
   const hasInFlight = group !== undefined && (yield* countInFlight(view, group)) > 0;
-  return { queue, name, group, hasInFlight };
+  let hasLeases = hasInFlight;
+  for (const other of groupsOfPool(view, queue.base.name, name))
+    hasLeases ||= other !== group && (yield* countInFlight(view, other)) > 0;
+  return { queue, name, group, hasInFlight, hasLeases };
 }
 
 function* countDeadLetters(

@@ -6,6 +6,7 @@ import type { Rate } from '@queen-ts/protocol/internal';
 import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { keyUseAt } from '../../messaging/pools/queries.ts';
+import type { PartitionOfGroup } from '../../messaging/pools/queries.ts';
 import type { Cap } from '../../messaging/pop-mode/handout-room.ts';
 import { holdingCap } from '../../messaging/pop-mode/queries.ts';
 import {
@@ -54,6 +55,8 @@ export interface Reader {
   readonly group: GroupState | undefined;
   /** Whether the group has messages in flight anywhere in the queue. */
   readonly hasInFlight: boolean;
+  /** The same for any group of its pool. */
+  readonly hasLeases: boolean;
 }
 
 /** A group in one partition. */
@@ -125,7 +128,12 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   else wait = modeChange(group) ?? hold ?? visible.hold;
   wait ??= group && limitWait(view, reader, group, row);
   const partition = partitions.names.nameText(row);
-  wait ??= poolWait(view, { queue: queue.base.name, group: reader.name, partition });
+  wait ??= poolWait(view, {
+    queue: queue.base.name,
+    group: reader.name,
+    partition,
+    hasLeases: reader.hasLeases,
+  });
   return {
     partition,
     partitionNumber: partitions.number.get(row),
@@ -200,7 +208,7 @@ const POOL_REASONS = {
 
 function poolWait(
   view: EngineView,
-  at: Readonly<Record<'queue' | 'group' | 'partition', string>>,
+  at: PartitionOfGroup,
 ): (Wait & { readonly isHeldByPool: true }) | undefined {
   const { heldBy, pause } = keyUseAt(view, at)?.use ?? {};
   return (

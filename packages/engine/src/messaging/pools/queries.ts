@@ -18,6 +18,7 @@ import { FLOW, KEY } from '../../state/pools/rows.ts';
 import { changingPools, RunningPools } from '../../state/pools/running.ts';
 import type { NamedPool } from '../../state/pools/running.ts';
 import { eachSlotHolder } from '../../state/pools/slots.ts';
+import type { GroupState } from '../../state/queue-state.ts';
 import { firstKeys, scanRows } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -184,7 +185,24 @@ export interface PoolPlace extends KeyUse {
   readonly holders: readonly SlotHolder[];
 }
 
-type PartitionOfGroup = Readonly<Record<'queue' | 'group' | 'partition', string>>;
+/** `hasLeases` is false if all leases in the pool have expired. Their slots are counted until the next entry. */
+export type PartitionOfGroup = Readonly<Record<'queue' | 'group' | 'partition', string>> & {
+  readonly hasLeases: boolean;
+};
+
+/** The groups of the pool that a group is in, if any. */
+export function groupsOfPool(
+  { state, scope: { tenant } }: EngineView,
+  queue: string,
+  group: string,
+): GroupState[] {
+  const name = state.feature(PoolDefinitions).poolOf(tenant, queue, group);
+  const pool =
+    name === undefined
+      ? undefined
+      : changingPools(state, () => state.feature(RunningPools).get({ tenant, name }));
+  return pool ? membersOf(pool).map((it) => it.group) : [];
+}
 
 /** What the key of a partition uses. Undefined if the group is in no pool. */
 export function keyUseAt(
@@ -195,7 +213,13 @@ export function keyUseAt(
   if (name === undefined) return undefined;
   return changingPools(state, () => {
     const pool = state.feature(RunningPools).get({ tenant: scope.tenant, name })!;
-    return { pool, use: useOfKey(state, pool, keyOfPartition(pool.definition, at), nowUs) };
+    return {
+      pool,
+      use: useOfKey(state, pool, keyOfPartition(pool.definition, at), {
+        nowUs,
+        hasLeases: at.hasLeases,
+      }),
+    };
   });
 }
 
@@ -277,21 +301,26 @@ function holdersOf(state: State, pool: Pool, name: string | undefined): SlotHold
 }
 
 /** What a key uses, and what would hold its next claim back. `ready` and `waitUs` are known only to the leader. */
-function useOfKey(state: State, pool: NamedPool, name: string, nowUs = state.nowUs): KeyUse {
+function useOfKey(
+  state: State,
+  pool: NamedPool,
+  name: string,
+  { nowUs, hasLeases } = { nowUs: state.nowUs, hasLeases: true },
+): KeyUse {
   const { keys } = pool;
   const key = keys.findNamed(name, true);
   const ready = readyOf(pool, key);
   const isPaused = keys.pauseEndUs(key) > nowUs;
   const holds = [
     ['paused', isPaused],
-    ['concurrency', keys.freeSlots(key) <= 0],
+    ['concurrency', hasLeases && keys.freeSlots(key) <= 0],
     ['rate', keys.bucketOf(key, nowUs)?.tokens === 0],
-    ['totalConcurrency', keys.freeSlots(TOTAL) <= 0],
+    ['totalConcurrency', hasLeases && keys.freeSlots(TOTAL) <= 0],
     ['totalRate', keys.bucketOf(TOTAL, nowUs)?.tokens === 0],
   ] as const;
   const use = {
     key: name,
-    slots: keys.rows.get(key, KEY.SLOTS),
+    slots: hasLeases ? keys.rows.get(key, KEY.SLOTS) : 0,
     ready,
     waitUs: ready && Math.max(0, nowUs - keys.rows.get(key, KEY.SERVED_US)),
     heldBy: holds.find(([, isHeld]) => isHeld)?.[0],
