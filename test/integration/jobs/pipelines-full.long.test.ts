@@ -42,7 +42,7 @@ it.each([
       if (code === undefined) continue;
       expect(code).toBe('state_full');
       refused.add(kind);
-      ack({ status: 'retry' });
+      ack({ status: 'retry', delayMs: 10_000 });
     }
     await s.post('/ack/batch', { consumerGroup: 'g', acknowledgments });
   };
@@ -52,3 +52,32 @@ it.each([
   }
   expect(left).toBe(0);
 });
+
+it.each([
+  { status: 'retry', delayMs: 3_600_000 },
+  { status: 'failed', error: 'e'.repeat(55) },
+])(
+  'takes a step while all other parents wait after the ack $status, and frees its child soon',
+  async (wait) => {
+    const s = await scene(
+      'ordered',
+      { backoffMs: [3_600_000] },
+      { QUEEN_STATE_MAX_BYTES: 120_000 },
+    );
+    await fill(s);
+    const ack = (messages, more) =>
+      s.post('/ack/batch', {
+        consumerGroup: 'g',
+        acknowledgments: messages.map((it) => ackOf({ ...it, consumerGroup: undefined }, more)),
+      });
+    const [first, ...others] = await s.pop('batch=1000&partitions=1000', 'q');
+    await ack(others, wait);
+    const child = { id: 'child', queue: 'c', payload: 1 };
+    expect((await s.step(first, [child])).code).toBeUndefined();
+    await ack(await s.pop('batch=1', 'c'), { result: 1 });
+    await s.clock.advance(3000);
+    await ack(await s.pop('batch=1', 'q'), { result: 1 });
+    await s.clock.advance(3000);
+    expect((await s.job('child')).code).toBe('job_not_found');
+  },
+);

@@ -55,6 +55,9 @@ import {
 /** When a record that is still needed, or that is set aside, is checked again, at the earliest. */
 const RECHECK_US = 60_000_000;
 
+/** The same for a child that is not kept. Its room may be in the reserve, where the next steps wait for it. */
+const BRIEF_RECHECK_US = 1_000_000;
+
 /** The cost of one search for a blocked job that can go on, which covers 256 partitions. */
 const BLOCKED_COST_BYTES = 256 * WORK.ROW * COST_BYTES_PER_WORK;
 
@@ -251,5 +254,9 @@ function reviewOpen(context: PlanContext, job: Job): void {
 }
 
 function recheckUs({ nowUs }: State, job: Job): number {
-  return nowUs + Math.max(RECHECK_US, Math.floor((nowUs - job.updatedUs) / 8));
+  const isBrief = job.parent > 0 && job.state === 'completed' && job.keepSeconds <= 1;
+  return (
+    nowUs +
+    Math.max(isBrief ? BRIEF_RECHECK_US : RECHECK_US, Math.floor((nowUs - job.updatedUs) / 8))
+  );
 }

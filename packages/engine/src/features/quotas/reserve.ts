@@ -58,8 +58,10 @@ export class Reserve {
     const { state, limits } = context;
     for (let i = 0; i < REVIEWS_PER_REQUEST; i += 1) this.#reviewNext(state.nowUs);
     const reserveBytes = limits.stateBytesMax * RESERVE_SHARE;
-    // Nothing refuses a route's copies, because a worker may need them. They must not take the place of the reserve.
-    const usedBytes = budgetBytes(state) - state.feature(Jobs).places.copyCount * COPY_BYTES;
+    // Nothing refuses a route's copies or what an ack leaves with an open job, because workers need them.
+    // They must not take the place of the reserve.
+    const { places, unrefusedBytes } = state.feature(Jobs);
+    const usedBytes = budgetBytes(state) - places.copyCount * COPY_BYTES - unrefusedBytes;
     const freeBytes = limits.stateBytesMax + reserveBytes - usedBytes;
     if (parts.reduce((sum, { bytes }) => sum + bytes, 0) > freeBytes) return false;
     const takenBytes = this.#sumOf('finishing') + this.#sumOf('small');

@@ -4,7 +4,7 @@ import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { JOB_STATES } from '@queen-ts/protocol/internal';
 import { isOpenState } from './record.ts';
 import type { Job } from './record.ts';
-import { inlineBytes } from './data.ts';
+import { INLINE_BYTES_MAX, inlineBytes } from './data.ts';
 
 /** The budget counts this much for the result of each open job, so a result of up to this size is always kept. */
 export const SHORT_RESULT_BYTES = 64;
@@ -24,6 +24,16 @@ const [WAITING, RUNNING] = [JOB_STATES.indexOf('waiting'), JOB_STATES.indexOf('r
 /** The room that the open jobs of a tally have for their results. */
 export function promisedBytesOf(tally: { readonly counts: readonly number[] } | undefined): number {
   return tally ? (tally.counts[WAITING]! + tally.counts[RUNNING]!) * SHORT_RESULT_BYTES : 0;
+}
+
+/** What the row of an open job keeps of a worker's error and progress. */
+export function reportedBytes(job: Job | undefined): number {
+  if (job === undefined || !isOpenState(job.state)) return 0;
+  const { error, progress } = job;
+  return (
+    Math.min(error?.length ?? 0, INLINE_BYTES_MAX) +
+    Math.min(progress?.length ?? 0, INLINE_BYTES_MAX)
+  );
 }
 
 /** About what a record, its indexes and the room for its result take. */

@@ -47,7 +47,7 @@ import {
   sharedPlaces,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
-import { recordBytes } from './size.ts';
+import { recordBytes, reportedBytes } from './size.ts';
 import { SweepIndex } from './sweep-index.ts';
 import { JobTurns } from './turns.ts';
 
@@ -74,6 +74,8 @@ export class Jobs {
   loggedCount = 0;
   /** How many jobs have a sealed message or sealed data. */
   sealedCount = 0;
+  /** What workers have added to open jobs whatever the budget: `RETRY_DELAY` rows, and {@link reportedBytes}. */
+  unrefusedBytes = 0;
   /** The number of `CANCELLATION` rows. */
   cancellations = 0;
   lastSerial = 0;
@@ -276,6 +278,7 @@ export class Jobs {
     } else if (kind === SIDE.SWEEP) this.sweeps.toggle(lastNumber(key), value, sign);
     else if (kind === SIDE.FORMER)
       this.places.placeDormant(placeIn(key), 1, lastNumber(key, 3), sign);
+    else if (kind === SIDE.RETRY_DELAY) this.unrefusedBytes += sign * sizeOf(row);
     else if (kind === SIDE.CANCELLATION) this.cancellations += sign;
     else if (kind === SIDE.PROVISIONAL) {
       addTo(this.provisional, lastNumber(key, 1), sign);
@@ -305,6 +308,7 @@ export class Jobs {
       job ? recordBytes(job) + sideBytes : 0,
     );
     this.places.update(old, job);
+    this.unrefusedBytes += reportedBytes(job) - reportedBytes(old);
     this.sealedCount += Number(isSealed(job)) - Number(isSealed(old));
     const oldBytes = old ? loggedBytes(old) : 0;
     const charged = rowBytes === undefined ? tenant : undefined;
