@@ -25,6 +25,7 @@ import { requestOptions } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
 import { pathRest, pathSegment, rawQuery } from '../../http/request/target.ts';
 import type { Handler } from '../route.ts';
+import { guardProtectedRow } from './protected-row.ts';
 import { takeReadRoom } from './read-room.ts';
 import { isUnconditional } from './read-size.ts';
 
@@ -93,6 +94,7 @@ export function throwIfRefused(outcome: Outcome): void {
 
 /** A call that writes nothing ignores `Idempotency-Key`. */
 async function submit(edge: Edge, write: Write, ops: readonly KvOp[]): Promise<Results> {
+  guardProtectedRow(write.exchange, ops);
   const room = takeReadRoom(edge, ops);
   if (room !== undefined) await room;
   const timeoutMs = edge.config.statementTimeoutMs;

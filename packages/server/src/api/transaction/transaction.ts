@@ -46,6 +46,7 @@ import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
 import { submitWithLinks } from './links.ts';
 import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
+import { guardProtectedRow } from '../kv/protected-row.ts';
 import { bytesMaxOf, isUnconditional } from '../kv/read-size.ts';
 import { reserveResponse } from '../tenancy/within-shares.ts';
 
@@ -98,6 +99,7 @@ async function commit(
   const command = { ...split.command, acks };
   await takeItemRoom(reservation, request.echo.positions.length);
   const kv = command.riders?.find(({ kind }) => kind === 'kv') as CommandOf<'kv'> | undefined;
+  if (kv !== undefined) guardProtectedRow(exchange, kv.ops);
   const readBytes = kv === undefined ? 0 : bytesMaxOf(kv.ops.filter(isUnconditional));
   if (readBytes > SMALL_BYTES_MAX) await reserveResponse(edge, exchange, readBytes);
   const options = requestOptions(edge, { exchange, body, timeoutMs: config.statementTimeoutMs });
