@@ -29,6 +29,7 @@ import { Signals } from './signals.ts';
 import { StateBudget } from './state-budget.ts';
 import { Tenants } from './tenancy/tenants.ts';
 import { CancelledCounts } from './totals/cancelled-counts.ts';
+import { ReservedCounts } from './totals/reserved-counts.ts';
 import { Totals } from './totals/totals.ts';
 import type { Feeds } from './routing/feeds.ts';
 
@@ -134,6 +135,7 @@ export class State {
   /** Must be told before a partition or one of its cursors changes. Derived. */
   readonly totals: Totals = new Totals(this);
   readonly cancelled: CancelledCounts;
+  readonly reserved: ReservedCounts;
 
   /**
    * Increments whenever stored payloads are released. While it is unchanged, there is nothing new
@@ -216,6 +218,7 @@ export class State {
     this.cursors = new Cursors(tableSeed, this.partitions.packed);
     this.handouts = new Handouts(tableSeed);
     this.cancelled = new CancelledCounts(this.feature(StateBudget));
+    this.reserved = new ReservedCounts(this.feature(StateBudget));
     this.features = features;
   }
 

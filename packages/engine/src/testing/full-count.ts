@@ -18,9 +18,12 @@ import { findMostStuck } from '../inspect/totals/lag.ts';
 import { readTotals } from '../inspect/totals/queries.ts';
 import type { QueueTotals } from '../inspect/totals/queries.ts';
 import { seedOfGroup } from '../messaging/groups/create.ts';
+import { Reservations } from '../messaging/dead-letters/reservations.ts';
 import { countUnsettled } from '../messaging/pop-mode/unsettled.ts';
+import type { GroupAt } from '../state/job-events.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
-import { hasCancelledIn } from '../state/totals/partition-tally.ts';
+import type { State } from '../state/state.ts';
+import { countWithoutCursor, hasCancelledIn } from '../state/totals/partition-tally.ts';
 import { completed, eachPartition } from '../state/view.ts';
 import type { EngineView } from '../state/view.ts';
 
@@ -45,7 +48,7 @@ export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFA
       const rows = rowsOf(view, group.queue);
       const all = rows.map((row) => countSubscribed(view, group, row));
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
-      for (const [i, row] of rows.entries()) checkCancelled(view, group, row, all[i]!.pending);
+      for (const [i, row] of rows.entries()) checkSkipped(view, group, row, all[i]!.pending);
       checkStuck(view, group, all);
       checkCursors(view, group, rows);
       checkDepth(view, queue, group.name);
@@ -117,11 +120,18 @@ function countSubscribed(view: EngineView, group: GroupState, row: number): Coun
   if (cursorRow !== 0) return countedOf(view, row, countUnsettled(view, { row, cursorRow, group }));
   const tail = state.partitions.tail.get(row);
   const from = group.isRegistered ? seedOfGroup(state, group, row) : tail;
-  return countedOf(view, row, { pending: tail - from, processing: 0, from });
+  return countedOf(view, row, {
+    pending: countWithoutCursor(state, row, from),
+    processing: 0,
+    from,
+  });
 }
 
-/** Once the leader has done the work that is due, a cancelled job is pending only because of a lease. */
-function checkCancelled(
+/**
+ * Once the leader has done the work that is due, a cancelled job is pending only because of a lease. A copy for another
+ * group is pending only in the cases of {@link mayCountCopy}.
+ */
+function checkSkipped(
   { state }: EngineView,
   group: GroupState,
   row: number,
@@ -129,14 +139,17 @@ function checkCancelled(
 ): void {
   const { partitions, handouts, cursors } = state;
   const jobs = state.feature(Jobs);
-  if (!group.isRegistered || !hasCancelledIn(state, row) || jobs.side.nextDeadlineUs <= state.nowUs)
-    return;
+  const reservations = state.feature(Reservations);
+  const partition = partitions.number.get(row);
+  const hasCancelled = hasCancelledIn(state, row);
+  const hasCopies = !reservations.runsFrom(partition, 0).next().done;
+  if (!group.isRegistered || !(hasCancelled || hasCopies)) return;
+  if (hasCancelled && jobs.side.nextDeadlineUs <= state.nowUs) return;
   const at = { group, row };
   const logStart = partitions.logStart.get(row);
   const awaitsRecheck = (offset: number): boolean =>
-    jobs.side.get(
-      sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partitions.number.get(row), offset),
-    ) !== undefined;
+    jobs.side.get(sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partition, offset)) !==
+    undefined;
   let [live, held] = [0, 0];
   // Hand-outs that retention has overtaken count until a sweep settles them.
   for (let it = handouts.first(cursors.find(row, group.number)); it !== 0; it = handouts.next(it))
@@ -144,14 +157,25 @@ function checkCancelled(
   for (let offset = logStart; offset < partitions.tail.get(row); offset += 1) {
     if (!isAhead(state, at, offset)) continue;
     const job = jobs.at(placeAt(state, row, offset));
-    if (!isCancelledAt(state, at, offset) || (job !== undefined && !isCancelledJob(job))) live += 1;
+    const copy = reservations.foreignRunAt(partition, offset, group.number);
+    if (copy !== undefined)
+      held += Number(live + held === 0 || mayCountCopy(state, at, copy.group));
+    else if (!isCancelledAt(state, at, offset) || (job !== undefined && !isCancelledJob(job)))
+      live += 1;
     else if (heldUntilUs(state, at, offset) > 0 || awaitsRecheck(offset)) held += 1;
   }
   assert(
     pending >= live && pending <= live + held,
     () =>
-      `${group.name} in ${group.queue.name} counts ${pending} pending beside cancelled jobs, not ${live}`,
+      `${group.name} in ${group.queue.name} counts ${pending} pending beside cancelled jobs and copies, not ${live}`,
   );
+}
+
+/** Whether a copy for the group `owner` may count for another one, although it is not that group's next message. */
+function mayCountCopy(state: State, { group, row }: GroupAt, owner: number): boolean {
+  const { cursors, groups } = state;
+  if (cursors.find(row, group.number) !== 0) return hasCancelledIn(state, row);
+  return cursors.find(row, owner) === 0 || groups.get(owner)!.name === QUEUE_MODE_GROUP;
 }
 
 function sumOf(counted: readonly Counted[]): Record<string, number> {

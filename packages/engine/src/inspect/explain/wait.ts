@@ -19,6 +19,7 @@ import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import { inFlightOf } from '../../state/flow-controls.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
 import type { EngineView } from '../../state/view.ts';
 import { lagOf } from '../totals/queries.ts';
 import type { Lag } from '../totals/queries.ts';
@@ -104,7 +105,7 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const isSeeded = cursorRow === 0 && group?.isRegistered === true;
   const from = isSeeded ? seedOfGroup(state, group, row) : unsettled.from;
   const tail = partitions.tail.get(row);
-  const pending = isSeeded ? tail - from : unsettled.pending;
+  const pending = isSeeded ? countWithoutCursor(state, row, from) : unsettled.pending;
   const lag = lagOf(view, pending === 0 ? Infinity : state.blocks.createdUs(row, from));
   const handouts = group?.isPopMode === true ? countHandouts(view, cursorRow, group) : undefined;
   const cap = group && handouts && holdingCap(view, group, row);

@@ -8,6 +8,7 @@ import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import type { Unsettled } from '../../messaging/pop-mode/unsettled.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
+import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
 import type { EngineView } from '../../state/view.ts';
 
 /** Counts of one partition; here `pending` includes what is leased. */
@@ -26,7 +27,7 @@ export function countPartition(view: EngineView, queue: QueueState, row: number)
   const counts = countByCursors(view, queue, row);
   const { total, leased, next } = counts;
   const from = unreadFrom(view.state, queue, row);
-  const pending = Math.max(counts.pending, view.state.partitions.tail.get(row) - from);
+  const pending = Math.max(counts.pending, countWithoutCursor(view.state, row, from));
   const processing = Math.min(leased, pending);
   return { total, pending, processing, from: Math.min(from, counts.from), next };
 }

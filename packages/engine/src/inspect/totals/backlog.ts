@@ -9,7 +9,7 @@ import { isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { bitOf, BUCKET_SIZE, firstOrdinal } from '../../state/totals/bucket-table.ts';
-import { isTimed } from '../../state/totals/partition-tally.ts';
+import { countWithoutCursor, isTimed } from '../../state/totals/partition-tally.ts';
 import type { Unread } from '../../state/totals/tallies.ts';
 import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -223,7 +223,11 @@ export function retainedBacklog(queue: QueueState, groups: readonly GroupState[]
   const only = groups.length === 1 ? groups[0]!.tally : undefined;
   const settled = only?.settled ?? tally?.settledByAll?.[groups.length * 2] ?? 0;
   const done = only?.settledPartitions ?? tally?.settledByAll?.[groups.length * 2 + 1] ?? 0;
-  return { pending: retainedMessages - settled, partitions: (tally?.retaining.size ?? 0) - done };
+  const reserved = (only ? tally?.reserved : tally?.reservedAndSettled) ?? 0;
+  return {
+    pending: retainedMessages - reserved - settled,
+    partitions: (tally?.retaining.size ?? 0) - done,
+  };
 }
 
 /**
@@ -286,7 +290,7 @@ function hasCursor(
 
 /** Messages since the start of a subscription in partitions without a cursor. */
 function* countUnread(view: EngineView, group: GroupState, unread: Unread): Read<number> {
-  const { partitions, blocks } = view.state;
+  const { state } = view;
   const { queue } = group;
   const { startUs, partitions: index, counts } = unread;
   const { timeAt } = unreadLag(view, group);
@@ -303,7 +307,7 @@ function* countUnread(view: EngineView, group: GroupState, unread: Unread): Read
       const row = queue.partitions.row(ordinal);
       const us = row === 0 ? Infinity : timeAt(row);
       if (us === Infinity) return us;
-      count += partitions.tail.get(row) - blocks.firstSince(row, startUs)!.baseOffset;
+      count += countWithoutCursor(state, row, state.blocks.firstSince(row, startUs)!.baseOffset);
       return us;
     });
     counts!.setValue(bucket, count);

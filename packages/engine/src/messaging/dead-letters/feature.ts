@@ -15,7 +15,7 @@ export const DEAD_LETTERS: EngineFeature = {
       livePayload: null,
     },
     reservedRows: {
-      apply: (state, { rows }) => state.feature(Reservations).table.load(rows),
+      apply: (state, { rows }) => state.feature(Reservations).load(rows),
       livePayload: null,
     },
   },

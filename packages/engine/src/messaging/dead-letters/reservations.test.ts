@@ -97,8 +97,8 @@ test('every group gets each message once, and its own copies @slow', () => {
         const fields = { autoAck: action === 'auto' };
         groups[name].push(...consume(driver, name, action, fields));
       }
+      checkTotals(driver.engine, driver.engine.nowUs);
     }
-    checkTotals(driver.engine, driver.engine.nowUs);
     expect(dump(restored(driver))).toEqual(dump(driver.engine));
     for (const [name, got] of Object.entries(groups)) {
       const sorted = (list) => list.toSorted((x, y) => x - y);
@@ -124,6 +124,38 @@ test.each([
     const [{ groups }] = completed(readTotals(driver.engine.view(driver.engine.nowUs)));
     const pending = Object.fromEntries(groups.map((it) => [it.group, it.pending]));
     expect(pending).toEqual({ a: 1, slow: 0 });
+  },
+);
+
+test.each(['ordered', 'pop'])(
+  'copies do not count for a slow or later group in %s mode',
+  (mode) => {
+    const driver = new EngineDriver();
+    driver.push({ queue, partition: 'first', data: 'x' });
+    drain(driver, 'a');
+    if (mode === 'pop') setMode(driver, { group: 'slow' });
+    drain(driver, 'slow');
+    driver.push({ queue, data: 0 });
+    driver.pop({ queue, group: 'slow' });
+    // The copies alternate with plain messages, so each is a run of its own.
+    for (let data = 1; data <= 40; data += 1) {
+      consume(driver, 'a', 'dlq', { batch: 1 });
+      redrive(driver);
+      drain(driver, 'a');
+      driver.push({ queue, data });
+    }
+    const { messages } = driver.pop({ queue, group: 'late', batch: 1 });
+    expect(messages).toMatchObject([{ data: 'x' }]);
+    for (const engine of [driver.engine, restored(driver)]) {
+      checkTotals(engine, driver.engine.nowUs);
+      const [{ groups, pending }] = completed(readTotals(engine.view(driver.engine.nowUs)));
+      expect(Object.fromEntries(groups.map((it) => [it.group, it.pending]))).toEqual({
+        a: 1,
+        slow: 41,
+        late: 42,
+      });
+      expect(pending).toBe(42);
+    }
   },
 );
 

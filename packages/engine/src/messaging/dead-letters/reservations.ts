@@ -6,6 +6,8 @@
 
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
+import { CHANGE } from '../../state/totals/partition-tally.ts';
+import { COUNTED_RUN_BYTES } from '../../state/totals/reserved-counts.ts';
 import {
   putSerial,
   putUint,
@@ -20,7 +22,8 @@ import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 const OFFSET_SIZE = 6;
 
 /** The most bytes that one run counts for in the memory budget. */
-export const RUN_BYTES = ROW_OVERHEAD_BYTES + 2 * (SERIAL_SIZE_MAX + OFFSET_SIZE);
+export const RUN_BYTES =
+  ROW_OVERHEAD_BYTES + 2 * (SERIAL_SIZE_MAX + OFFSET_SIZE) + COUNTED_RUN_BYTES;
 
 /** Most runs that one look-up reads. */
 const RUNS_READ_MAX = 256;
@@ -40,8 +43,10 @@ export interface ReservedRun extends OffsetRange {
 /** All reservations. Partitions and groups are given by number. */
 export class Reservations {
   readonly table: OrderedTable;
+  readonly #state: State;
 
   constructor(state: State) {
+    this.#state = state;
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
@@ -50,10 +55,18 @@ export class Reservations {
     const last = this.table.get(keyOf(partition, offset));
     const run = last && runOf(last);
     const isJoined = run?.group === group;
-    if (isJoined) this.table.delete(keyOf(partition, offset));
+    const from = isJoined ? run.from : offset;
+    this.#beforeChange(partition);
+    if (isJoined) this.#delete(run);
     const value = new Uint8Array(OFFSET_SIZE + serialSize(group));
-    putSerial(value, putUint(value, 0, OFFSET_SIZE, isJoined ? run.from : offset), group);
+    putSerial(value, putUint(value, 0, OFFSET_SIZE, from), group);
     this.table.set(keyOf(partition, offset + 1), value);
+    this.#state.reserved.add({ partition, group, from, toExclusive: offset + 1 });
+  }
+
+  /** Loads a page of a checkpoint. */
+  load(rows: Uint8Array): void {
+    this.table.load(rows, (row) => this.#state.reserved.add(runOf(row)));
   }
 
   /** Forgets the runs of a partition that lie wholly below `offset`. */
@@ -61,8 +74,19 @@ export class Reservations {
     while (this.table.count > 0) {
       const [run] = this.runsFrom(partition, 0);
       if (run === undefined || run.toExclusive > offset) return;
-      this.table.delete(keyOf(partition, run.toExclusive));
+      this.#beforeChange(partition);
+      this.#delete(run);
     }
+  }
+
+  #delete(run: ReservedRun): void {
+    this.table.delete(keyOf(run.partition, run.toExclusive));
+    this.#state.reserved.delete(run);
+  }
+
+  #beforeChange(partition: number): void {
+    const row = this.#state.partitions.numbers.get(partition);
+    if (row !== 0) this.#state.totals.beforeChange(row, CHANGE.TRIM);
   }
 
   /** The runs of a partition that end after `offset`, in order. The table must not change meanwhile. */

@@ -4,7 +4,11 @@
 import { PHASE } from '../../state/handout-phases.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { isLost, isSpent, readyUs } from '../../state/readiness.ts';
-import { countCancelled, countPending } from '../../state/totals/partition-tally.ts';
+import {
+  countPending,
+  countSkipped,
+  countWithoutCursor,
+} from '../../state/totals/partition-tally.ts';
 import type { EngineView } from '../../state/view.ts';
 
 /** A group's progress in one partition. */
@@ -43,7 +47,7 @@ export function countUnsettled(
   return { next, from, pending, processing };
 }
 
-/** The length of a range, without the cancelled jobs that `countPending` leaves out. */
+/** The length of a range, without the cancelled jobs and the copies that `countPending` leaves out. */
 export function countUncancelled(
   { state }: EngineView,
   { row, cursorRow, group }: UnsettledPlace,
@@ -51,10 +55,12 @@ export function countUncancelled(
   toExclusive: number,
 ): number {
   const length = Math.max(0, toExclusive - from);
-  if (state.cancelled.isEmpty || cursorRow === 0 || group === undefined) return length;
+  if (state.cancelled.isEmpty && state.reserved.isEmpty) return length;
+  if (cursorRow === 0 || group === undefined)
+    return countWithoutCursor(state, row, from, toExclusive);
   const head = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(row));
   const start = Math.max(from, head + 1, state.handouts.fresh(cursorRow, head));
-  return length - countCancelled(state, { group, row }, start, toExclusive);
+  return length - countSkipped(state, { group, row }, start, toExclusive);
 }
 
 /**

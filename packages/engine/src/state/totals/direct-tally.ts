@@ -13,6 +13,7 @@ import {
   CHANGE,
   countPending,
   hasCancelledIn,
+  hasReservedIn,
   indexPending,
   removeUnread,
 } from './partition-tally.ts';
@@ -82,7 +83,7 @@ export function tallyCursorPut(
   const previous = cursorRow === 0 ? 0 : cursors.next.get(cursorRow);
   if (queue.groups.length > GROUPS_MAX || next < previous) return false;
   const isMove = cursorRow === 0 || next > previous;
-  if (isMove && hasCancelledIn(state, row)) return false;
+  if (isMove && (hasCancelledIn(state, row) || hasReservedIn(state, row))) return false;
   for (const it of queue.groups) if (it.handouts > 0 && (isMove || it === group)) return false;
   const tally = (queue.tally ??= new QueueTally());
   const ordinal = partitions.ordinal.get(row);

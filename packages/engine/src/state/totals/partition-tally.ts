@@ -13,6 +13,8 @@ import { bucketOf } from './bucket-table.ts';
 import type { CancelledCounts, PartitionId } from './cancelled-counts.ts';
 import { PRECISION } from './oldest-index.ts';
 import type { OldestIndex } from './oldest-index.ts';
+import { ANY_GROUP } from './reserved-counts.ts';
+import type { ReservedCounts } from './reserved-counts.ts';
 import { QueueTally } from './tallies.ts';
 import type { GroupTally, Unread } from './tallies.ts';
 
@@ -25,6 +27,7 @@ export interface CountedState {
   readonly blocks: BlockIndex;
   readonly openBlocks: OpenBlocks;
   readonly cancelled: CancelledCounts;
+  readonly reserved: ReservedCounts;
   readonly closedUs: number;
   queueOf(partitionRow: number): QueueState | undefined;
 }
@@ -33,7 +36,7 @@ export interface CountedState {
 export const CHANGE = {
   /** A cursor stayed or moved forward. */
   CURSOR: 1,
-  /** Retention removed messages. */
+  /** Retention removed messages, or the reserved ones changed. */
   TRIM: 2,
   /** Older messages may be pending again: a cursor was created, removed or moved back. */
   REWIND: 4,
@@ -49,8 +52,9 @@ export interface Changes {
 }
 
 /**
- * Retained messages of a partition that a cursor has not settled; all of them for cursor row 0. Cancelled jobs do not
- * count, except for the head and hand-outs, which the leader settles as soon as no worker holds them.
+ * Retained messages of a partition that a cursor has not settled; for cursor row 0, see {@link countWithoutCursor}.
+ * Cancelled jobs and copies for other groups do not count, except for the head and hand-outs. The leader settles a
+ * cancelled job there as soon as no worker holds it.
  */
 export function countPending(state: CountedState, row: number, cursorRow: number): number {
   const { cursors, partitions, handouts } = state;
@@ -60,9 +64,50 @@ export function countPending(state: CountedState, row: number, cursorRow: number
   const open = handouts.open(cursorRow);
   const fresh = open === 0 ? from : Math.max(from, handouts.fresh(cursorRow, next));
   const unsettled = Math.min(tail - from, tail - fresh + open);
-  if (state.cancelled.isEmpty || cursorRow === 0) return unsettled;
+  if (state.cancelled.isEmpty && state.reserved.isEmpty) return unsettled;
+  if (cursorRow === 0) return countWithoutCursor(state, row, from);
   const group = state.groups.get(cursors.index.groupOf(cursorRow))!;
-  return unsettled - countCancelled(state, { group, row }, Math.max(fresh, from + 1));
+  return unsettled - countSkipped(state, { group, row }, Math.max(fresh, from + 1), tail);
+}
+
+/**
+ * The messages of a range that a group without a cursor would get, whichever group it is. Behind the head, that leaves
+ * out the copies for the named groups that have one.
+ */
+export function countWithoutCursor(
+  state: CountedState,
+  row: number,
+  from: number,
+  toExclusive = state.partitions.tail.get(row),
+): number {
+  let count = Math.max(0, toExclusive - from);
+  if (!hasReservedIn(state, row)) return count;
+  const partition = state.partitions.number.get(row);
+  for (const { name, number } of state.queueOf(row)?.groups ?? []) {
+    if (name !== QUEUE_MODE_GROUP && state.cursors.find(row, number) !== 0)
+      count -= state.reserved.countIn(partition, number, from + 1, toExclusive);
+  }
+  return count;
+}
+
+/** The messages of a range that a group will not get. A copy for another group may also be a cancelled job. */
+export function countSkipped(
+  state: CountedState,
+  at: GroupAt,
+  from: number,
+  toExclusive: number,
+): number {
+  const cancelled = countCancelled(state, at, from, toExclusive);
+  if (!hasReservedIn(state, at.row)) return cancelled;
+  const partition = state.partitions.number.get(at.row);
+  const all = state.reserved.countIn(partition, ANY_GROUP, from, toExclusive);
+  const own = state.reserved.countIn(partition, at.group.number, from, toExclusive);
+  return Math.max(cancelled, all - own);
+}
+
+/** Whether a partition has a copy that only one group gets. */
+export function hasReservedIn({ reserved, partitions }: CountedState, row: number): boolean {
+  return !reserved.isEmpty && reserved.has(partitions.number.get(row));
 }
 
 /** The cancelled jobs of a group in a range, which ends at the tail by default. */
@@ -110,6 +155,7 @@ export function tallyPartition(
   const tally = (queue.tally ??= new QueueTally());
   const sign = changes === undefined ? -1 : 1;
   const retained = partitions.tail.get(row) - partitions.logStart.get(row);
+  const unread = countWithoutCursor(state, row, partitions.logStart.get(row));
   const ordinal = partitions.ordinal.get(row);
   let slowestNamed = 0;
   let queueMode = 0;
@@ -131,7 +177,7 @@ export function tallyPartition(
     if (cursorRow === 0) continue;
     const next = cursors.next.get(cursorRow);
     const pending = countPending(state, row, cursorRow);
-    addToGroup(own, sign, retained, pending, next);
+    addToGroup(own, sign, unread, pending, next);
     if (group.name === QUEUE_MODE_GROUP) {
       queueMode = cursorRow;
       continue;
@@ -142,7 +188,10 @@ export function tallyPartition(
   }
   const slowest = slowestNamed === 0 ? queueMode : slowestNamed;
   tally.pending += sign * Math.max(countPending(state, row, slowest), namedPendingMax);
-  if (namedCount > 0) addSettledByAll(tally, sign, retained, namedPendingMax, namedCount);
+  const most = Math.max(unread, namedPendingMax);
+  tally.reserved += sign * (retained - unread);
+  tally.reservedAndSettled += sign * (retained - most);
+  if (namedCount > 0) addSettledByAll(tally, sign, most, namedPendingMax, namedCount);
   if (changes === undefined) return;
   indexCursor(state, slowest, tally.lagging, row, changes);
   indexRetained(state, tally.retaining, row, changes);

@@ -23,6 +23,10 @@ export class QueueTally {
    * settled.
    */
   settledByAll: number[] | undefined = undefined;
+  /** The retained copies that a group without a cursor would not get. The sums of settled messages leave them out. */
+  reserved = 0;
+  /** The part of them by which the slowest group of a partition is better off, if some group has no cursor there. */
+  reservedAndSettled = 0;
 
   /** Records the time of a partition's newest append in {@link timed}. */
   noteAppendTime(ordinal: number, us: number): void {
