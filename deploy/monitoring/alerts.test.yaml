@@ -175,6 +175,14 @@ tests:
         values: 5x70
       - series: 'queen_consumer_group_waiting_consumers{job="queen", instance="a", queue="q", group="h"}'
         values: 0x70
+      - series: 'queen_consumer_group_lag_seconds{job="queen", instance="a", queue="q", group="parents"}'
+        values: 0+60x70
+      - series: 'queen_consumer_group_lag_without_parents_seconds{job="queen", instance="a", queue="q", group="parents"}'
+        values: 0x70
+      - series: 'queen_consumer_group_inflight_messages{job="queen", instance="a", queue="q", group="parents"}'
+        values: 0x70
+      - series: 'queen_consumer_group_waiting_consumers{job="queen", instance="a", queue="q", group="parents"}'
+        values: 0x70
       - series: 'queen_consumer_group_lag_seconds{job="queen", instance="a", queue="q", group="k"}'
         values: 200x70
       - series: 'queen_consumer_group_inflight_messages{job="queen", instance="a", queue="q", group="k"}'

@@ -93,6 +93,14 @@ class Run {
         textOf({ ...job, resultLost, resultDueUs: waitingFor === 'result' }),
       );
       expect(shown.toReversed(), `step ${i}: ${step}`).toEqual(this.#recorded().map(textOf));
+      const expired = jobs.filter((it) => it.leaseExpired).map(({ job }) => job.id);
+      const hasExpired = ({ state, acked, poppedUs }): boolean =>
+        state === 'running' && !acked && poppedUs + WAIT_US.lease <= this.#driver.nowUs;
+      expect(expired.toReversed(), `step ${i}: ${step}`).toEqual(
+        this.#recorded()
+          .filter(hasExpired)
+          .map(({ id }) => id),
+      );
       for (const { job } of jobs) this.#jobs.get(job.id).finishedUs = job.finishedUs;
     }
     expect(dump(restoredFrom(this.#driver))).toEqual(dump(replica));

@@ -4,6 +4,7 @@ import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed } from '@queen-ts/engine';
 import { readDependencies, readJobPage } from '@queen-ts/engine/internal';
 import {
+  checkTotals,
   dump,
   EngineDriver,
   isOpenState,
@@ -252,6 +253,7 @@ class Run {
   }
 
   restart(): void {
+    checkTotals(this.#driver.engine, this.#driver.nowUs);
     expect(dump(restoredFrom(this.#driver))).toEqual(dump(this.#driver.replica));
   }
 

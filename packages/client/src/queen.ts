@@ -25,7 +25,7 @@ import { Ephemeral } from './features/ephemeral.ts';
 import { JobHandle } from './features/jobs/handle.ts';
 import { countJobs, listJobs, removeJobs } from './features/jobs/list.ts';
 import type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';
-import type { JobState } from './features/jobs/status.ts';
+import type { JobCounts } from './features/jobs/status.ts';
 import { Keys, Tokens } from './features/keys.ts';
 import { Kv } from './features/kv/kv.ts';
 import { Holders } from './features/locks/holders.ts';
@@ -242,7 +242,11 @@ export class Queen implements AsyncDisposable {
   }
 
   /** The number of jobs in each state, in one queue or in all. A job counts until its record expires. */
-  countJobs(options: Pick<JobListOptions, 'queue'> = {}): Promise<Record<JobState, number>> {
+  countJobs(
+    options: Pick<JobListOptions, 'queue'> & {
+      readonly withLeaseExpired?: boolean | undefined;
+    } = {},
+  ): Promise<JobCounts> {
     return countJobs(this.#parts, options);
   }
 

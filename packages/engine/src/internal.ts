@@ -103,10 +103,10 @@ export {
   readJob,
   readJobCounts,
   readJobsById,
+  readJobSummary,
   readJobTotals,
 } from './features/jobs/queries/read.ts';
 export { readMissedTime } from './legacy/job-kv-view/index.ts';
-export { waitsOnlyForChildren } from './features/jobs/queries/backlog.ts';
 export { readWatchedJob } from './features/jobs/queries/watched.ts';
 export type { WatchedJob } from './features/jobs/queries/watched.ts';
 export { readDependencies } from './features/jobs/queries/results.ts';

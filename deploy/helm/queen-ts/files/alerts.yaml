@@ -259,7 +259,10 @@ groups:
       - alert: QueenConsumerLagging
         expr: |
           max by (namespace, job, tenant, queue, group) (
-            queen_consumer_group_lag_seconds{job=~".*queen.*"}
+            (
+              queen_consumer_group_lag_without_parents_seconds{job=~".*queen.*"}
+              or queen_consumer_group_lag_seconds{job=~".*queen.*"}
+            )
             and on (namespace, job, instance) queen_raft_is_leader{job=~".*queen.*"} == 1
           ) > 300
         for: 5m
@@ -270,7 +273,10 @@ groups:
       - alert: QueenNoConsumer
         expr: |
           max by (namespace, job, tenant, queue, group) (
-            queen_consumer_group_lag_seconds{job=~".*queen.*"} > 120
+            (
+              queen_consumer_group_lag_without_parents_seconds{job=~".*queen.*"}
+              or queen_consumer_group_lag_seconds{job=~".*queen.*"}
+            ) > 120
             and queen_consumer_group_inflight_messages{job=~".*queen.*"} == 0
             and queen_consumer_group_waiting_consumers{job=~".*queen.*"} == 0
             and on (namespace, job, instance) queen_raft_is_leader{job=~".*queen.*"} == 1

@@ -54,7 +54,7 @@ function addLists(job: Command, context: CliContext): void {
           columns: [
             { header: 'ID', value: (row) => row.id },
             { header: 'QUEUE', value: (row) => row.queue },
-            { header: 'STATE', value: (row) => row.state },
+            { header: 'STATE', value: stateOf },
             { header: 'UPDATED', value: (row) => shortTime(row.updatedAt) },
             { header: 'PROGRESS', value: (row) => jsonOf(row.progress), isElastic: true },
             { header: 'ATTEMPTS', value: (row) => row.attempts },
@@ -70,10 +70,15 @@ function addLists(job: Command, context: CliContext): void {
     .option('--queue <queue>', 'only in this queue', parseName)
     .action((options: ConnectionOptions & { queue?: string }) =>
       withBroker(context, options, async ({ queen, out }) => {
-        const counts = await queen.countJobs({ queue: options.queue });
+        const counts = await queen.countJobs({ queue: options.queue, withLeaseExpired: true });
         out.record(
           counts,
-          JOB_STATES.map((state) => [state, counts[state]]),
+          JOB_STATES.map((state) => [
+            state,
+            state === 'running' && counts.leaseExpired
+              ? `${counts.running} (${counts.leaseExpired} with an expired lease)`
+              : counts[state],
+          ]),
         );
       }),
     );
@@ -89,7 +94,7 @@ function addGet(job: Command, context: CliContext): void {
         const status = await queen.job(id).status({ payload: options.payload });
         out.record(status, [
           ['Id', status.id],
-          ['State', status.state],
+          ['State', stateOf(status)],
           ['Queue', status.queue],
           ['Partition', status.partition],
           ['Group', status.group],
@@ -196,7 +201,17 @@ function addRemove(job: Command, context: CliContext): void {
 
 function childrenText({ total, ...counts }: NonNullable<JobStatus['children']>): string {
   const some = Object.entries(counts).filter(([, count]) => count > 0);
-  return [`${total} in all`, ...some.map(([state, count]) => `${count} ${state}`)].join(', ');
+  return [
+    `${total} in all`,
+    ...some.map(
+      ([state, count]) =>
+        `${count} ${state === 'leaseExpired' ? 'of the running with an expired lease' : state}`,
+    ),
+  ].join(', ');
+}
+
+function stateOf({ state, leaseExpired }: JobStatus): string {
+  return leaseExpired ? `${state} (lease expired)` : state;
 }
 
 function repairOf({ id, state, failedWith, hasDependents }: JobStatus): string | undefined {

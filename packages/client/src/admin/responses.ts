@@ -403,6 +403,11 @@ export type GroupConsumers = {
   waitingConsumers: number | null;
   lastPopAt: string | null;
   /**
+   * Only if the oldest message is a job that waits for its children: the lag without such jobs and the
+   * messages that they block.
+   */
+  lagWithoutParentsSeconds?: number;
+  /**
    * A backlog, nothing in flight, no waiting consumer, and no pop for 60 seconds. A backlog that waits
    * for the children of jobs does not count.
    */
@@ -1877,6 +1882,7 @@ export type GroupRow = {
   members: number;
   partitionCursors: number;
   partitionsWithLag: number;
+  /** Unsettled messages, also in partitions that the group has not read yet. */
   totalLag: number;
   maxTimeLag: number;
   state: 'Lagging' | 'Stable' | 'Dead';
@@ -1888,7 +1894,7 @@ export type GroupRow = {
   conflation: boolean;
   filtered?: true;
   where?: string;
-  /** With `totals=true`. Also covers partitions where the group has no cursor yet. */
+  /** With `totals=true`. */
   totals: {
     mode: 'ordered' | 'pop';
     /** Includes messages in flight. */

@@ -2,7 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import { DEFAULT_TENANT, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
+import { SUBSCRIPTION_START, SUSPENDED_US } from '@queen-ts/protocol/internal';
 import type { Engine } from '../engine.ts';
 import { isCancelledAt } from '../features/jobs/cancellation/cancelled.ts';
 import { SIDE, sideKey } from '../features/jobs/records/keys.ts';
@@ -14,9 +14,9 @@ import { countPartition } from '../inspect/listings/counts.ts';
 import { readGroups } from '../inspect/listings/groups.ts';
 import { readQueueDepth } from '../inspect/listings/queue-depth.ts';
 import { UNREAD_VISITS_MAX, expectsNoWorker } from '../inspect/totals/backlog.ts';
-import { findMostStuck } from '../inspect/totals/lag.ts';
+import { ageSeconds, findMostStuck } from '../inspect/totals/lag.ts';
 import { readTotals } from '../inspect/totals/queries.ts';
-import type { QueueTotals } from '../inspect/totals/queries.ts';
+import type { GroupTotals, QueueTotals } from '../inspect/totals/queries.ts';
 import { seedOfGroup } from '../messaging/groups/create.ts';
 import { Reservations } from '../messaging/dead-letters/reservations.ts';
 import { countUnsettled } from '../messaging/pop-mode/unsettled.ts';
@@ -50,6 +50,7 @@ export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFA
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
       for (const [i, row] of rows.entries()) checkSkipped(view, group, row, all[i]!.pending);
       checkStuck(view, group, all);
+      checkParents(view, group, groupTotals, all);
       checkCursors(view, group, rows);
       checkDepth(view, queue, group.name);
     }
@@ -192,6 +193,40 @@ function sumOf(counted: readonly Counted[]): Record<string, number> {
   };
 }
 
+function checkParents(
+  view: EngineView,
+  group: GroupState,
+  totals: GroupTotals,
+  counted: readonly Counted[],
+): void {
+  const { state } = view;
+  const { cursors, handouts, partitions } = state;
+  let oldestUs = Infinity;
+  for (const { number, oldestUs: us } of counted) {
+    const row = partitions.numbers.get(number);
+    const cursorRow = cursors.find(row, group.number);
+    if (us === Infinity || cursors.backoffUntilUs(cursorRow) === SUSPENDED_US) continue;
+    const isParent = (offset: number): boolean => {
+      const handout = handouts.find(cursorRow, offset);
+      return handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US;
+    };
+    let ownUs = us;
+    if (cursorRow !== 0 && group.suspendedHandouts > 0) {
+      const tail = partitions.tail.get(row);
+      let offset = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(row));
+      while (offset < tail && (isParent(offset) || !isAhead(state, { group, row }, offset)))
+        offset += 1;
+      ownUs = offset === tail ? Infinity : state.blocks.createdUs(row, offset);
+    }
+    oldestUs = Math.min(oldestUs, ownUs);
+  }
+  expectFields(
+    { seconds: totals.lagWithoutParentsSeconds ?? totals.lagSeconds },
+    { seconds: ageSeconds(view, oldestUs) },
+    `lag without parents of ${group.name} in ${group.queue.name}`,
+  );
+}
+
 function checkStuck(view: EngineView, group: GroupState, counted: readonly Counted[]): void {
   const expected = counted
     .filter(({ pending }) => pending > 0)
@@ -209,7 +244,7 @@ function checkCursors(view: EngineView, group: GroupState, rows: readonly number
   const [listed] = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
   const own = rows.filter((row) => cursors.find(row, group.number) !== 0);
   if (own.length === 0 && listed === undefined) return;
-  const counted = sumOf(own.map((row) => countSubscribed(view, group, row)));
+  const counted = sumOf(rows.map((row) => countSubscribed(view, group, row)));
   const oldestUs = counted['oldestUs']!;
   const expected = {
     cursors: own.length,

@@ -62,6 +62,14 @@ export function addQueues(registry: Registry, edge: Edge): void {
       groups.map((it) => [groupLabels(it), it.totals[field]]),
     );
   }
+  gauge(
+    'queen_consumer_group_lag_without_parents_seconds',
+    'The lag without jobs that wait for their children, while the oldest message is one.',
+    ({ groups }) =>
+      groups
+        .filter(({ totals }) => totals.lagWithoutParentsSeconds !== undefined)
+        .map((it) => [groupLabels(it), it.totals.lagWithoutParentsSeconds!]),
+  );
   const { consumers } = edge.monitor.telemetry;
   gauge('queen_consumer_group_waiting_consumers', 'Long polls that wait on the leader.', (it) =>
     it.groups.map((of) => [groupLabels(of), consumers.waiting(of.queue, of.totals.group)]),
@@ -125,7 +133,11 @@ async function readScrape(edge: Edge): Promise<Scrape> {
   const allGroups = all.flatMap((queue) => queue.groups.map((totals) => ({ queue, totals })));
   // Keeps the series that are most likely to trigger an alert.
   const queues = heaviest(all, seriesMax, (it) => it.pending + it.deadLetters);
-  const groups = heaviest(allGroups, seriesMax, ({ totals }) => totals.lagSeconds);
+  const groups = heaviest(
+    allGroups,
+    seriesMax,
+    ({ totals }) => totals.lagWithoutParentsSeconds ?? totals.lagSeconds,
+  );
   const dropped = { queues: all.length - queues.length, groups: allGroups.length - groups.length };
   return { queues, groups, dropped };
 }

@@ -3,7 +3,6 @@
 import type { Consumers } from '@queen-ts/cluster';
 import { readTotals, TopList } from '@queen-ts/engine';
 import type { EngineView, GroupTotals, QueueTotals, Read } from '@queen-ts/engine';
-import { waitsOnlyForChildren } from '@queen-ts/engine/internal';
 import type { Access } from '@queen-ts/protocol';
 
 /** Which groups are wanted. Plain values: it travels to the leader. */
@@ -29,8 +28,8 @@ export interface ConsumerRow {
   readonly waiting: number;
   /** Null if no pop is remembered. */
   readonly lastPopAgeMs: number | null;
-  /** Nobody pops, and a pop would get nothing, because jobs wait for their children. */
-  readonly waitsForChildren?: boolean;
+  /** See `GroupTotals`. */
+  readonly lagWithoutParentsSeconds?: number;
 }
 
 /** A page of groups. */
@@ -72,7 +71,7 @@ export function* readConsumers(
   for (const { queue, group, totals } of page) {
     const presence = group && consumers.presence(queue, group.group);
     const lastPopUs = presence?.lastPopUs;
-    const isIdle = totals.pending > 0 && totals.inFlight === 0 && !presence?.waiting;
+    const lagWithoutParentsSeconds = group?.lagWithoutParentsSeconds;
     rows.push({
       queue: queue.queue,
       group: group?.group ?? null,
@@ -81,8 +80,7 @@ export function* readConsumers(
       lagSeconds: totals.lagSeconds,
       waiting: presence?.waiting ?? 0,
       lastPopAgeMs: lastPopUs === undefined ? null : Math.max(0, nowUs - lastPopUs) / 1000,
-      waitsForChildren:
-        isIdle && group !== undefined && (yield* waitsOnlyForChildren(view, queue.queue, group)),
+      ...(lagWithoutParentsSeconds !== undefined && { lagWithoutParentsSeconds }),
     });
   }
   return { total, rows };

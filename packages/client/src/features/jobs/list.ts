@@ -6,7 +6,7 @@ import { api, queryString } from '../../http/paths.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { listFanOuts } from '../fan-out/job.ts';
 import { JOB_STATES, isOpen } from './status.ts';
-import type { JobState, JobStatus } from './status.ts';
+import type { JobCounts, JobState, JobStatus } from './status.ts';
 import { JOBS_MAX } from './waits.ts';
 
 /** Which page of jobs to list. */
@@ -86,12 +86,16 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
 /** Reads the number of records in each state. */
 export async function countJobs(
   { consumers }: ClientParts,
-  options: Pick<JobListOptions, 'queue'>,
-): Promise<Record<JobState, number>> {
-  knownKeys('countJobs()', options, ['queue']);
+  options: Pick<JobListOptions, 'queue'> & { readonly withLeaseExpired?: boolean | undefined },
+): Promise<JobCounts> {
+  knownKeys('countJobs()', options, ['queue', 'withLeaseExpired']);
   if (options.queue !== undefined) nonEmpty('queue', options.queue);
-  const path = api`/jobs/counts` + queryString(options);
-  return (await consumers.jobRoutes.send<{ counts: Record<JobState, number> }>(path)).counts;
+  const path = api`/jobs/counts` + queryString({ queue: options.queue });
+  const { counts, leaseExpired } = await consumers.jobRoutes.send<{
+    counts: JobCounts;
+    leaseExpired?: number;
+  }>(path);
+  return options.withLeaseExpired && leaseExpired ? { ...counts, leaseExpired } : counts;
 }
 
 /** Removes records. `kept` counts those that are still needed. */

@@ -52,7 +52,7 @@ export interface JobStatus<Result = unknown> {
   /** How many steps it has ended with `waitFor()`. */
   readonly step?: number | undefined;
   /** The children of its latest step, by state. One whose record is gone is in no state. */
-  readonly children?: Readonly<Record<JobState | 'total', number>> | undefined;
+  readonly children?: Readonly<JobCounts & { total: number }> | undefined;
   /** The id of the job that has submitted it as a child, and in which step. */
   readonly parent?: string | undefined;
   readonly parentStep?: number | undefined;
@@ -60,6 +60,8 @@ export interface JobStatus<Result = unknown> {
   readonly failedWith?: 'dependency' | 'child' | undefined;
   /** It has failed, and a dependent job or a parent has waited for it. */
   readonly hasDependents?: boolean | undefined;
+  /** It is `running`, but its lease has expired: its worker may be gone, and the next pop may deliver it again. */
+  readonly leaseExpired?: boolean | undefined;
   /** Its worker acked it, and then sent no result in time. */
   readonly resultLost?: boolean | undefined;
   /** Only in a list: the broker cannot decrypt its progress, result and error. */
@@ -74,6 +76,9 @@ export interface JobStatus<Result = unknown> {
   readonly payload?: unknown;
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
+
+/** Jobs by state. `leaseExpired` is a part of `running`. */
+export type JobCounts = Record<JobState, number> & { leaseExpired?: number };
 
 /** Whether a job in this state has yet to end. */
 export function isOpen(state: JobState | undefined): boolean {

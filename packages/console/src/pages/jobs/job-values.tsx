@@ -36,7 +36,8 @@ export function JobLink({ id }: { readonly id: string }): ReactNode {
 }
 
 /** The state as a badge. */
-export function State({ job: { state } }: Props): ReactNode {
+export function State({ job: { state, leaseExpired } }: Props): ReactNode {
+  if (leaseExpired) return <Badge tone="warning">lease expired</Badge>;
   return <Badge tone={TONES[state]}>{state}</Badge>;
 }
 
@@ -85,10 +86,11 @@ export function Summary({ job }: Props): ReactNode {
 
 /** How long the job ran, or had been running at `nowMs`. */
 export function durationOf(
-  { state, startedAt, finishedAt }: JobStatus,
+  { state, leaseExpired, startedAt, finishedAt }: JobStatus,
   nowMs: number,
 ): string | undefined {
   const ms =
-    (state === 'running' ? nowMs : Date.parse(finishedAt ?? '')) - Date.parse(startedAt ?? '');
+    (state === 'running' && !leaseExpired ? nowMs : Date.parse(finishedAt ?? '')) -
+    Date.parse(startedAt ?? '');
   return Number.isNaN(ms) ? undefined : formatDuration(ms / 1000);
 }

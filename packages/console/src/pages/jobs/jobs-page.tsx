@@ -93,11 +93,11 @@ function QueueFilter({ queue }: Pick<JobListOptions, 'queue'>): ReactNode {
 function Counts({ queue, partition, state: current }: JobListOptions): ReactNode {
   const { data: counts } = useQuery({
     queryKey: ['job-counts', queue],
-    queryFn: () => queen.countJobs({ queue }),
+    queryFn: () => queen.countJobs({ queue, withLeaseExpired: true }),
     placeholderData: keepPreviousData,
   });
   const states = JOB_STATES.filter((it) => !RARE_STATES.has(it) || it === current || counts?.[it]);
-  const total = counts && Object.values(counts).reduce((sum, count) => sum + count, 0);
+  const total = counts && JOB_STATES.reduce((sum, state) => sum + counts[state], 0);
   return (
     <>
       <nav className="job-counts" aria-label="States">
@@ -111,6 +111,9 @@ function Counts({ queue, partition, state: current }: JobListOptions): ReactNode
               aria-current={state === current || undefined}
             >
               {state ?? 'all'}
+              {state === 'running' && counts?.leaseExpired
+                ? ` (${formatCompact(counts.leaseExpired)} expired)`
+                : ''}
               <strong>
                 <span className={state && count ? `toned ${TONES[state]}` : undefined}>
                   {count === undefined

@@ -185,7 +185,9 @@ export function farBehindGroups(consumers: ConsumerList | undefined): GroupBackl
 
 function isFarBehind(row: ConsumerList['groups'][number]): row is GroupBacklog {
   return (
-    row.group !== null && !row.noConsumer && row.lagSeconds >= HEALTH_THRESHOLDS.consumerLagSeconds
+    row.group !== null &&
+    !row.noConsumer &&
+    (row.lagWithoutParentsSeconds ?? row.lagSeconds) >= HEALTH_THRESHOLDS.consumerLagSeconds
   );
 }
 
@@ -193,7 +195,7 @@ function isFarBehind(row: ConsumerList['groups'][number]): row is GroupBacklog {
 function farBehind({ consumers, oldestWaits = [] }: Evidence): Finding[] {
   return (consumers?.groups ?? [])
     .filter((it) => isFarBehind(it))
-    .map(({ queue, group, pending, lagSeconds }) => {
+    .map(({ queue, group, pending, lagSeconds, lagWithoutParentsSeconds }) => {
       const reason = oldestWaits.find((it) => it.queue === queue && it.group === group)?.reason;
       const limit = reason && LIMIT_TITLES[reason];
       return {
@@ -202,7 +204,8 @@ function farBehind({ consumers, oldestWaits = [] }: Evidence): Finding[] {
         subject: `${groupLabel(group)} on ${queue}`,
         href: links.group(group, queue),
         detail:
-          describeBacklog(pending, lagSeconds) + (limit ? ' More workers would not help.' : ''),
+          describeBacklog(pending, lagWithoutParentsSeconds ?? lagSeconds) +
+          (limit ? ' More workers would not help.' : ''),
       };
     });
 }

@@ -10,8 +10,9 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
 import { eachPartition, lagSeconds, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { ageSeconds, cursorLag, findOldestUs } from '../totals/lag.ts';
-import { readGroupTotals } from '../totals/queries.ts';
+import { groupBacklog } from '../totals/backlog.ts';
+import { flushTotals } from '../totals/flush.ts';
+import { readGroupLag, readGroupTotals } from '../totals/queries.ts';
 import type { GroupTotals } from '../totals/queries.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
 
@@ -32,10 +33,12 @@ export interface GroupView {
   readonly queue: string;
   readonly cursors: number;
   readonly partitionsWithLag: number;
-  /** Messages that are retained and not acked, over all cursors. */
+  /** Messages that are retained and not acked, also in the partitions of its subscription that it has not read. */
   readonly totalLag: number;
   /** Age of the oldest unacked message. */
   readonly maxLagSeconds: number;
+  /** See `GroupLag`. */
+  readonly lagWithoutParentsSeconds?: number | undefined;
   /** Whether the group ever acked a message of the queue. */
   readonly hasConsumed: boolean;
   /** Undefined while only pops of single partitions used the group. */
@@ -43,7 +46,6 @@ export interface GroupView {
   readonly conflation: boolean;
   /** The filter of a filtered group. */
   readonly where?: string;
-  /** Totals that also cover the partitions without a cursor. */
   readonly totals?: GroupTotals;
 }
 
@@ -84,16 +86,19 @@ export function* readGroups(
   const views: GroupView[] = [];
   for (const group of (yield* page.drain(view)).slice(offset)) {
     const totals = withTotals ? yield* readGroupTotals(view, group) : undefined;
-    const oldestUs = yield* findOldestUs(view, cursorLag(view, group));
+    const lag = totals ?? (yield* readGroupLag(view, group));
+    yield* flushTotals(view);
     if (group.queue.isDeleted) continue;
+    const backlog = yield* groupBacklog(view, group);
     const { mode, fromUs, registeredUs, tally } = group;
     views.push({
       group: group.name,
       queue: group.queue.name,
       cursors: group.cursors,
-      partitionsWithLag: tally.lagging.size,
-      totalLag: tally.pending,
-      maxLagSeconds: ageSeconds(view, oldestUs),
+      partitionsWithLag: backlog.partitions,
+      totalLag: backlog.pending,
+      maxLagSeconds: lag.lagSeconds,
+      lagWithoutParentsSeconds: lag.lagWithoutParentsSeconds,
       hasConsumed: tally.advancedCursors > 0,
       subscription: group.isRegistered
         ? { mode, fromUs: mode === SUBSCRIPTION_START.ALL ? 0 : fromUs, registeredUs }

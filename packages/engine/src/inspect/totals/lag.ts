@@ -165,7 +165,8 @@ function* lowestBuckets(view: EngineView, index: OldestIndex, limit: number): Re
   return (yield* top.drain(view)).map(({ bucket }) => bucket);
 }
 
-function timeByOrdinal({ state }: EngineView, { queue, timeAt }: LagSource): TimeOf {
+/** The times of a source, by the ordinal of a partition. */
+export function timeByOrdinal({ state }: EngineView, { queue, timeAt }: LagSource): TimeOf {
   return (ordinal, isInNewestBlock) => {
     const row = queue.partitions.row(ordinal);
     if (row === 0) return Infinity;

@@ -14,6 +14,7 @@ import {
   queueLag,
   unreadLag,
 } from './lag.ts';
+import { findOldestBesideParents, mayHaveParents } from './parents.ts';
 
 /** The age of a backlog. */
 export interface Lag {
@@ -23,8 +24,14 @@ export interface Lag {
   readonly lagSeconds: number;
 }
 
+/** The age of a group's backlog. */
+export interface GroupLag extends Lag {
+  /** Set if the oldest message is a job that waits for its children: the age without such jobs and what they block. */
+  readonly lagWithoutParentsSeconds?: number;
+}
+
 /** One group of one queue. */
-export interface GroupTotals extends Lag {
+export interface GroupTotals extends GroupLag {
   readonly group: string;
   readonly mode: 'ordered' | 'pop';
   readonly cursors: number;
@@ -117,9 +124,7 @@ export function* readTotals(
 
 /** Reads the totals of one group. */
 export function* readGroupTotals(view: EngineView, group: GroupState): Read<GroupTotals> {
-  const atCursorsUs = yield* findOldestUs(view, cursorLag(view, group));
-  const unreadUs = yield* findOldestUs(view, unreadLag(view, group));
-  const { oldestUs, lagSeconds } = lagOf(view, Math.min(atCursorsUs, unreadUs));
+  const lag = yield* readGroupLag(view, group);
   const { pending, processing, partitions } = yield* countGroup(view, group);
   return {
     group: group.name,
@@ -129,9 +134,20 @@ export function* readGroupTotals(view: EngineView, group: GroupState): Read<Grou
     inFlight: processing,
     deadLetters: group.deadLetters,
     partitionsWithLag: partitions,
-    oldestUs,
-    lagSeconds,
+    ...lag,
   };
+}
+
+/** Reads the age of a group's oldest pending message. */
+export function* readGroupLag(view: EngineView, group: GroupState): Read<GroupLag> {
+  const atCursorsUs = yield* findOldestUs(view, cursorLag(view, group));
+  const unreadUs = yield* findOldestUs(view, unreadLag(view, group));
+  const lag = lagOf(view, Math.min(atCursorsUs, unreadUs));
+  if (unreadUs <= atCursorsUs || !mayHaveParents(view, group)) return lag;
+  const otherUs = Math.min(yield* findOldestBesideParents(view, group), unreadUs);
+  return otherUs > atCursorsUs
+    ? { ...lag, lagWithoutParentsSeconds: ageSeconds(view, otherUs) }
+    : lag;
 }
 
 /** Reads the age of a queue's oldest pending message. */

@@ -187,6 +187,16 @@ test('a backlog that waits for the children of jobs lacks no consumer', async ()
   await submit('ordered', 'c');
   await submit('shared', 'a');
   expect(await flags()).toEqual([true, true]);
+  await pass(250);
+  const scraped = await leader.scrape();
+  for (const queue of ['ordered', 'shared'])
+    expect(scraped).toMatch(
+      new RegExp(`without_parents_seconds.queue="${queue}",group="g". 25\\d`),
+    );
+  for (const row of await leader.get('/consumer-groups?group=g')) {
+    expect(row.maxTimeLag).toBeGreaterThan(300);
+    expect(row.state).not.toBe('Lagging');
+  }
 });
 
 test('a member whose disk was replaced is shown as refused @slow', async () => {

@@ -99,6 +99,8 @@ export async function listConsumers(edge: Edge, exchange: Exchange): Promise<Res
       lagSeconds: rounded(row.lagSeconds),
       waitingConsumers: isSeen ? row.waiting : null,
       lastPopAt: isSeen && lastPopAgeMs !== null ? instant(nowMs - lastPopAgeMs) : null,
+      lagWithoutParentsSeconds:
+        row.lagWithoutParentsSeconds && rounded(row.lagWithoutParentsSeconds),
       noConsumer: hasNoConsumer(row, leadingMs ?? 0),
     };
   });
@@ -122,7 +124,12 @@ async function askLeader(
 }
 
 function hasNoConsumer(row: ConsumerRow, observedMs: number): boolean {
-  if (row.pending === 0 || row.processing > 0 || row.waiting > 0 || row.waitsForChildren)
+  if (
+    row.pending === 0 ||
+    row.processing > 0 ||
+    row.waiting > 0 ||
+    row.lagWithoutParentsSeconds === 0
+  )
     return false;
   // Every pop of a queue creates a group, so a queue without groups was never popped.
   if (row.group === null) return row.lagSeconds * 1000 >= NO_CONSUMER_MS;

@@ -97,6 +97,12 @@ export const ConsumerList = z
           lagSeconds: Amount,
           waitingConsumers: Count.nullable(),
           lastPopAt: Milliseconds.nullable(),
+          lagWithoutParentsSeconds: z
+            .number()
+            .optional()
+            .describe(
+              'Only if the oldest message is a job that waits for its children: the lag without such jobs and the messages that they block.',
+            ),
           noConsumer: z
             .boolean()
             .describe(

@@ -95,7 +95,7 @@ function totalsOf(totals: GroupTotals, calendar: Calendar): unknown {
 }
 
 function stateOf(view: GroupView): string {
-  if (view.maxLagSeconds > LAGGING_SECONDS) return 'Lagging';
+  if ((view.lagWithoutParentsSeconds ?? view.maxLagSeconds) > LAGGING_SECONDS) return 'Lagging';
   return view.hasConsumed ? 'Stable' : 'Dead';
 }
 

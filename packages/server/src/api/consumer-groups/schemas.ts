@@ -55,7 +55,9 @@ const GroupRow = z.object({
   members: Count.describe('Partitions with a cursor.'),
   partitionCursors: Count,
   partitionsWithLag: Count,
-  totalLag: Count,
+  totalLag: Count.describe(
+    'Unsettled messages, also in partitions that the group has not read yet.',
+  ),
   maxTimeLag: Seconds,
   state: z.enum(['Lagging', 'Stable', 'Dead']),
   storage: z.literal('segments'),
@@ -76,7 +78,7 @@ const GroupRow = z.object({
       oldestPendingAt: Microseconds.nullable(),
     })
     .optional()
-    .describe('With `totals=true`. Also covers partitions where the group has no cursor yet.'),
+    .describe('With `totals=true`.'),
 });
 
 /** By group, then by queue. */

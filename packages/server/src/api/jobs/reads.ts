@@ -6,8 +6,8 @@ import {
   openSecretBytes,
   readDependencies,
   readJob,
-  readJobCounts,
   readJobPage,
+  readJobSummary,
   readJobsById,
 } from '@queen-ts/engine/internal';
 import { BrokerError, QueryError } from '@queen-ts/protocol';
@@ -129,7 +129,7 @@ export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response
 export async function countJobs(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = queryOf(exchange).text('queue') || undefined;
   requireReadGrant(edge, queue, undefined);
-  return json({ counts: await readState(edge, (view) => readJobCounts(view, queue), 'leader') });
+  return json(await readState(edge, (view) => readJobSummary(view, queue), 'leader'));
 }
 
 function requireReadGrant(

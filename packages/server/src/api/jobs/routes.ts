@@ -178,7 +178,10 @@ const ROUTES: readonly RouteRecord[] = [
       200: {
         description: 'The records that have not expired.',
         schema: JobTotals,
-        example: { counts: Object.fromEntries(JOB_STATES.map((state) => [state, 0])) },
+        example: {
+          counts: Object.fromEntries(JOB_STATES.map((state) => [state, 0])),
+          leaseExpired: 0,
+        },
       },
       400: BAD_QUERY,
     },

@@ -94,9 +94,15 @@ export const JobDetail = z
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),
     waitingFor: z.enum(['delay', 'dependencies', 'children', 'result']).optional(),
+    leaseExpired: z
+      .boolean()
+      .optional()
+      .describe(
+        'It is `running`, but its lease has expired, so the next pop may deliver it again.',
+      ),
     step: Count.optional().describe('How many steps it has ended by waiting for children.'),
     children: z
-      .object({ total: Count, ...countsByState })
+      .object({ total: Count, ...countsByState, leaseExpired: Count.optional() })
       .optional()
       .describe('The children of its latest step. One whose record is gone is in no state.'),
     parent: z.string().optional().describe('The job that has submitted it as a child.'),
@@ -146,6 +152,7 @@ export const JobList = z.object({
 
 export const JobTotals = z.object({
   counts: z.object(countsByState),
+  leaseExpired: Count.describe('The `running` jobs whose lease has expired.'),
 });
 
 export const JobProgressBody = z.object({

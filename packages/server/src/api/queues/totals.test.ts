@@ -74,13 +74,17 @@ test('depth and detail leave the partitions out on request', async () => {
   });
 });
 
-test('the group list is filtered and paged, and counts unread partitions on request', async () => {
+test('the group list is filtered and paged, and counts unread partitions', async () => {
   const { get } = setUp();
   expect(await get('/api/v1/consumer-groups?limit=1&offset=1')).toMatchObject([
     { name: 'g', queueName: 'dead' },
   ]);
   expect(await get('/api/v1/consumer-groups?totals=true&queue=big')).toMatchObject([
-    { totalLag: 2, totals: { mode: 'ordered', pending: 5, inFlight: 2, lagSeconds: 20 } },
+    {
+      totalLag: 5,
+      maxTimeLag: 20,
+      totals: { mode: 'ordered', pending: 5, inFlight: 2, lagSeconds: 20 },
+    },
   ]);
   expect(await get('/api/v1/consumer-groups?group=late')).toEqual([]);
   expect(await get('/api/v1/consumer-groups?group=late&totals=true')).toMatchObject([

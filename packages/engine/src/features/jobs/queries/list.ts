@@ -9,7 +9,7 @@ import { BEYOND } from '../records/keys.ts';
 import {
   JOB_PAGE_BYTES,
   JOB_READ_UNITS,
-  jobTallies,
+  jobLists,
   jobsOfView,
   requireJob,
   viewOfJob,
@@ -84,11 +84,7 @@ export function* readJobPage(
   const { queue, state, partition, parent, limit } = filter;
   const jobs = jobsOfView(view);
   const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
-  const all = jobs.lists.tenants.get(view.scope.tenant);
-  const lists = (yield* jobTallies(view, queue)).flatMap((it) =>
-    it === all ? [all.list, ...all.merged.keys()] : it.list,
-  );
-  const byState = lists.flatMap((list) =>
+  const byState = (yield* jobLists(view, queue)).flatMap((list) =>
     positions.map((it): Run => ({
       index: jobs.lists.byState[it]!,
       prefix: [list],

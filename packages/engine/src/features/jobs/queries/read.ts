@@ -33,6 +33,7 @@ import type { Job } from '../records/record.ts';
 import type { JobTally } from '../records/lists.ts';
 import { Jobs } from '../records/state.ts';
 import { JOB_BYTES } from '../records/write.ts';
+import { countExpiredLeases, hasExpiredLease } from './expired-leases.ts';
 
 /** The work of finding and decoding a record. */
 export const JOB_READ_UNITS = 48;
@@ -49,6 +50,8 @@ export interface JobView {
   readonly dependsOn: readonly string[] | undefined;
   readonly waitingFor: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
   readonly resultLost: true | undefined;
+  /** Whether it is `running`, and no worker holds it any more. */
+  readonly leaseExpired: true | undefined;
   /** The id of its parent, while that has a record. */
   readonly parent: string | undefined;
   /** The children of its latest step: their `total`, and how many records are in each state. */
@@ -77,6 +80,7 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     dependsOn,
     waitingFor: waitOf(job),
     resultLost: isResultLost(job) || undefined,
+    leaseExpired: hasExpiredLease(view, job) || undefined,
     parent: job.parent === 0 ? undefined : jobs.get(job.parent)?.id,
     children,
     failedWith: hasFailedWithOther(job) ? (job.step > 0 ? 'child' : 'dependency') : undefined,
@@ -94,11 +98,15 @@ function countChildren(view: EngineView, job: Job): Record<string, number> {
   const list = awaitedBy(view.state, job);
   const counts = Object.fromEntries(JOB_STATES.map((it) => [it, 0]));
   view.charge(list.length * STATE_READ_UNITS);
+  const jobs = view.state.feature(Jobs);
+  let leaseExpired = 0;
   for (const [, serial] of list) {
-    const state = view.state.feature(Jobs).stateOf(serial);
+    const state = jobs.stateOf(serial);
     if (state !== undefined) counts[state]! += 1;
+    if (state === 'running') leaseExpired += Number(hasExpiredLease(view, jobs.get(serial)));
   }
-  return { total: list.length, ...counts };
+  view.charge(counts['running']! * JOB_READ_UNITS);
+  return { total: list.length, ...counts, ...(leaseExpired > 0 && { leaseExpired }) };
 }
 
 /** Throws `cluster_version` until the broker keeps the records. */
@@ -213,7 +221,7 @@ function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefin
 }
 
 /** The tallies that cover the caller's jobs, or those of one queue. */
-export function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
+function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
   const { tenant, grants } = view.scope;
   const all = jobsOfView(view).lists.tenants.get(tenant);
   if (queue !== undefined) view.queueNamed(queue);
@@ -240,8 +248,31 @@ export function* readJobCounts(
   );
 }
 
-/** The jobs of all tenants, by position in `JOB_STATES`. */
-export function* readJobTotals({ state }: EngineView): Read<number[]> {
-  yield;
-  return [...state.feature(Jobs).lists.counts];
+/** The lists in `byState` that hold the caller's jobs, or those of one queue. */
+export function* jobLists(view: EngineView, queue: string | undefined): Read<number[]> {
+  const all = jobsOfView(view).lists.tenants.get(view.scope.tenant);
+  return (yield* jobTallies(view, queue)).flatMap((it) =>
+    it === all ? [all.list, ...all.merged.keys()] : it.list,
+  );
+}
+
+/** The counts of {@link readJobCounts}, and how many of the running jobs have an expired lease. */
+export function* readJobSummary(
+  view: EngineView,
+  queue: string | undefined,
+): Read<{ readonly counts: Record<string, number>; readonly leaseExpired: number }> {
+  const expired = yield* countExpiredLeases(view, yield* jobLists(view, queue));
+  const counts = yield* readJobCounts(view, queue);
+  return { counts, leaseExpired: Math.min(expired, counts['running']!) };
+}
+
+/** The same for all tenants, by position in `JOB_STATES`. */
+export function* readJobTotals(
+  view: EngineView,
+): Read<{ readonly counts: number[]; readonly leaseExpired: number }> {
+  const { lists } = view.state.feature(Jobs);
+  let leaseExpired = 0;
+  for (const { list, merged } of lists.tenants.values())
+    leaseExpired += yield* countExpiredLeases(view, [list, ...merged.keys()]);
+  return { counts: [...lists.counts], leaseExpired };
 }

@@ -61,6 +61,10 @@ export class PlaceIndex {
     return this.#withheld.count;
   }
 
+  get suspendedCount(): number {
+    return this.#suspended.count;
+  }
+
   /** The serial of the job at an active place, or 0. */
   serialAt({ queue, partition, offset }: JobPlace): number {
     return this.#active.first([queue, partition, offset])?.[3] ?? 0;
