@@ -54,7 +54,7 @@ function addLists(job: Command, context: CliContext): void {
           columns: [
             { header: 'ID', value: (row) => row.id },
             { header: 'QUEUE', value: (row) => row.queue },
-            { header: 'STATE', value: stateOf },
+            { header: 'STATE', value: (row) => stateOf(row) },
             { header: 'UPDATED', value: (row) => shortTime(row.updatedAt) },
             { header: 'PROGRESS', value: (row) => jsonOf(row.progress), isElastic: true },
             { header: 'ATTEMPTS', value: (row) => row.attempts },
