@@ -133,3 +133,13 @@ test('a submitted job has its options, and its payload as it was written', async
     expect((await run(`job submit q ${bad}`)).code).not.toBe(0);
   expect(await json('job list')).toHaveLength(3);
 });
+
+test('an expired lease shows in the list, the status and the counts', async () => {
+  const { broker, queen, run } = await startCli();
+  const { id } = await queen.queue('q').submit(1);
+  await broker.fetch('/api/v1/pop/queue/q?leaseSeconds=5');
+  await broker.clock.advance(6000);
+  for (const line of ['job list', `job get ${id}`])
+    expect((await run(line)).out).toContain('running (lease expired)');
+  expect((await run('job counts')).out).toContain('1 (1 with an expired lease)');
+});

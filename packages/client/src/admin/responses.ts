@@ -1882,8 +1882,9 @@ export type GroupRow = {
   members: number;
   partitionCursors: number;
   partitionsWithLag: number;
-  /** Unsettled messages, also in partitions that the group has not read yet. */
+  /** Pending messages at its cursors. If it has more, `totals` has them all. */
   totalLag: number;
+  /** The age of the oldest of them. */
   maxTimeLag: number;
   state: 'Lagging' | 'Stable' | 'Dead';
   storage: 'segments';
@@ -1894,7 +1895,10 @@ export type GroupRow = {
   conflation: boolean;
   filtered?: true;
   where?: string;
-  /** With `totals=true`. */
+  /**
+   * With `totals=true`, and whenever the group has messages in partitions without a cursor, which it also
+   * covers.
+   */
   totals: {
     mode: 'ordered' | 'pop';
     /** Includes messages in flight. */

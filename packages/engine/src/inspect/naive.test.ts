@@ -135,8 +135,6 @@ interface Cursor {
 class Facts {
   readonly messages: Message[] = [];
   readonly cursors: Cursor[] = [];
-  /** What registered groups would get where they have no cursor. */
-  readonly subscriptions: Pick<Cursor, 'queue' | 'group' | 'number' | 'next'>[] = [];
   /** Partitions where a registered named group has no cursor. */
   readonly #unread = new Set<number>();
   readonly #driver: EngineDriver;
@@ -189,8 +187,6 @@ class Facts {
       const cursor = state.cursors.find(row, group.number);
       const isSubscribed = group.isRegistered && group.name !== QUEUE_MODE_GROUP;
       if (cursor === 0 && isSubscribed) this.#unread.add(number);
-      if (cursor === 0 && group.isRegistered)
-        this.subscriptions.push({ queue: queue.name, group: group.name, number, next: 0 });
       if (cursor === 0) continue;
       this.cursors.push({
         queue: queue.name,
@@ -319,16 +315,13 @@ describe.each(SEEDS)('on the random state %i', (seed) => {
     const groups = completed(readGroups(view()));
     const keys = new Set(facts.cursors.map(({ group, queue }) => `${group} ${queue}`));
     expect(groups.map(({ group, queue }) => `${group} ${queue}`)).toEqual([...keys].toSorted());
-    const lagOf = ({ number, next }: Pick<Cursor, 'number' | 'next'>): number =>
+    const lagOf = ({ number, next }: Cursor): number =>
       facts.messages.filter((it) => it.number === number && it.offset >= next).length;
     for (const group of groups) {
       const own = facts.cursors.filter(
         (it) => it.group === group.group && it.queue === group.queue,
       );
-      const unread = facts.subscriptions.filter(
-        (it) => it.group === group.group && it.queue === group.queue,
-      );
-      const lags = [...own, ...unread].map(lagOf);
+      const lags = own.map(lagOf);
       expect(group.cursors).toBe(own.length);
       expect(group.partitionsWithLag).toBe(lags.filter((lag) => lag > 0).length);
       expect(group.totalLag).toBe(lags.reduce((sum, lag) => sum + lag, 0));

@@ -244,7 +244,7 @@ function checkCursors(view: EngineView, group: GroupState, rows: readonly number
   const [listed] = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
   const own = rows.filter((row) => cursors.find(row, group.number) !== 0);
   if (own.length === 0 && listed === undefined) return;
-  const counted = sumOf(rows.map((row) => countSubscribed(view, group, row)));
+  const counted = sumOf(own.map((row) => countSubscribed(view, group, row)));
   const oldestUs = counted['oldestUs']!;
   const expected = {
     cursors: own.length,
@@ -255,6 +255,11 @@ function checkCursors(view: EngineView, group: GroupState, rows: readonly number
   };
   const name = group.name === QUEUE_MODE_GROUP ? 'queue mode' : group.name;
   expectFields(listed ?? {}, expected, `listing of ${name} in ${group.queue.name}`);
+  expectFields(
+    { pending: listed!.totals?.pending ?? listed!.totalLag },
+    { pending: sum(rows, (row) => countSubscribed(view, group, row).pending) },
+    `listed backlog of ${name} in ${group.queue.name}`,
+  );
 }
 
 function checkDepth(view: EngineView, queue: QueueState, group: string | undefined): void {

@@ -60,6 +60,7 @@ test('warns before the state budget is full, and links the largest holder', () =
 
 test('reports a group that is stuck while it holds a lease and nothing is pushed', () => {
   expect(titlesFor({ lagSeconds: 299 })).toEqual([]);
+  expect(titlesFor({ lagSeconds: 900, lagWithoutParentsSeconds: 5 })).toEqual([]);
   expect(titlesFor({ lagSeconds: 300 })).toEqual(['Far behind: billing on orders']);
 });
 

@@ -10,8 +10,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
 import { eachPartition, lagSeconds, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { groupBacklog } from '../totals/backlog.ts';
-import { flushTotals } from '../totals/flush.ts';
+import { ageSeconds, cursorLag, findOldestUs, unreadLag } from '../totals/lag.ts';
 import { readGroupLag, readGroupTotals } from '../totals/queries.ts';
 import type { GroupTotals } from '../totals/queries.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
@@ -33,7 +32,7 @@ export interface GroupView {
   readonly queue: string;
   readonly cursors: number;
   readonly partitionsWithLag: number;
-  /** Messages that are retained and not acked, also in the partitions of its subscription that it has not read. */
+  /** Messages that are retained and not acked, over all cursors. */
   readonly totalLag: number;
   /** Age of the oldest unacked message. */
   readonly maxLagSeconds: number;
@@ -46,6 +45,7 @@ export interface GroupView {
   readonly conflation: boolean;
   /** The filter of a filtered group. */
   readonly where?: string;
+  /** Totals that also cover the partitions without a cursor. Set on request, and whenever those have messages. */
   readonly totals?: GroupTotals;
 }
 
@@ -85,20 +85,20 @@ export function* readGroups(
   }
   const views: GroupView[] = [];
   for (const group of (yield* page.drain(view)).slice(offset)) {
-    const totals = withTotals ? yield* readGroupTotals(view, group) : undefined;
-    const lag = totals ?? (yield* readGroupLag(view, group));
-    yield* flushTotals(view);
+    const hasUnread = (yield* findOldestUs(view, unreadLag(view, group))) !== Infinity;
+    const totals = withTotals || hasUnread ? yield* readGroupTotals(view, group) : undefined;
+    const { lagWithoutParentsSeconds } = totals ?? (yield* readGroupLag(view, group));
+    const oldestUs = yield* findOldestUs(view, cursorLag(view, group));
     if (group.queue.isDeleted) continue;
-    const backlog = yield* groupBacklog(view, group);
     const { mode, fromUs, registeredUs, tally } = group;
     views.push({
       group: group.name,
       queue: group.queue.name,
       cursors: group.cursors,
-      partitionsWithLag: backlog.partitions,
-      totalLag: backlog.pending,
-      maxLagSeconds: lag.lagSeconds,
-      lagWithoutParentsSeconds: lag.lagWithoutParentsSeconds,
+      partitionsWithLag: tally.lagging.size,
+      totalLag: tally.pending,
+      maxLagSeconds: ageSeconds(view, oldestUs),
+      lagWithoutParentsSeconds,
       hasConsumed: tally.advancedCursors > 0,
       subscription: group.isRegistered
         ? { mode, fromUs: mode === SUBSCRIPTION_START.ALL ? 0 : fromUs, registeredUs }

@@ -192,7 +192,7 @@ export function* countGroup(view: EngineView, group: GroupState): Read<BacklogIn
 }
 
 /** A group's backlog. The totals must be flushed. */
-export function* groupBacklog(view: EngineView, group: GroupState): Read<Backlog> {
+function* groupBacklog(view: EngineView, group: GroupState): Read<Backlog> {
   const { queue, tally } = group;
   const { unread } = tally;
   if (unread === undefined) return { pending: tally.pending, partitions: tally.lagging.size };

@@ -95,7 +95,10 @@ function totalsOf(totals: GroupTotals, calendar: Calendar): unknown {
 }
 
 function stateOf(view: GroupView): string {
-  if ((view.lagWithoutParentsSeconds ?? view.maxLagSeconds) > LAGGING_SECONDS) return 'Lagging';
+  // A group that has completed nothing stays `Dead`, however old its unread messages are.
+  const seconds = (view.hasConsumed ? view.totals?.lagSeconds : undefined) ?? view.maxLagSeconds;
+  if (Math.min(seconds, view.lagWithoutParentsSeconds ?? Infinity) > LAGGING_SECONDS)
+    return 'Lagging';
   return view.hasConsumed ? 'Stable' : 'Dead';
 }
 

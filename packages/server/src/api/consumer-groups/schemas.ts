@@ -56,9 +56,9 @@ const GroupRow = z.object({
   partitionCursors: Count,
   partitionsWithLag: Count,
   totalLag: Count.describe(
-    'Unsettled messages, also in partitions that the group has not read yet.',
+    'Pending messages at its cursors. If it has more, `totals` has them all.',
   ),
-  maxTimeLag: Seconds,
+  maxTimeLag: Seconds.describe('The age of the oldest of them.'),
   state: z.enum(['Lagging', 'Stable', 'Dead']),
   storage: z.literal('segments'),
   kind: z.literal('queen'),
@@ -78,7 +78,9 @@ const GroupRow = z.object({
       oldestPendingAt: Microseconds.nullable(),
     })
     .optional()
-    .describe('With `totals=true`.'),
+    .describe(
+      'With `totals=true`, and whenever the group has messages in partitions without a cursor, which it also covers.',
+    ),
 });
 
 /** By group, then by queue. */

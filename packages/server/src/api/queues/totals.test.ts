@@ -80,11 +80,10 @@ test('the group list is filtered and paged, and counts unread partitions', async
     { name: 'g', queueName: 'dead' },
   ]);
   expect(await get('/api/v1/consumer-groups?totals=true&queue=big')).toMatchObject([
-    {
-      totalLag: 5,
-      maxTimeLag: 20,
-      totals: { mode: 'ordered', pending: 5, inFlight: 2, lagSeconds: 20 },
-    },
+    { totalLag: 2, totals: { mode: 'ordered', pending: 5, inFlight: 2, lagSeconds: 20 } },
+  ]);
+  expect(await get('/api/v1/consumer-groups?queue=big')).toMatchObject([
+    { totalLag: 2, totals: { pending: 5 } },
   ]);
   expect(await get('/api/v1/consumer-groups?group=late')).toEqual([]);
   expect(await get('/api/v1/consumer-groups?group=late&totals=true')).toMatchObject([
