@@ -199,8 +199,9 @@ class Run {
   }
 
   #listed() {
-    return completed(readJobPage(this.#driver.replica.view(0), { limit: 1000, before: 2 ** 53 }))
-      .jobs;
+    return completed(
+      readJobPage(this.#driver.replica.view(this.#driver.nowUs), { limit: 1000, before: 2 ** 53 }),
+    ).jobs;
   }
 
   #recorded() {
