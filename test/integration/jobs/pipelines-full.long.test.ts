@@ -1,10 +1,11 @@
-// A backlog of parents that has filled the state budget is worked off.
+// A backlog of parents that has filled the state budget or a quota is worked off.
 
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';
 import { ackOf } from './over-http.ts';
 import { scene } from './pipeline-scene.ts';
 
-/** Submits parents until the budget refuses one, and returns their number. */
+/** Submits parents until one is refused, and returns their number. */
 async function fill(s): Promise<number> {
   let count = 0;
   const parents = (length: number) =>
@@ -18,9 +19,27 @@ it.each([
   { name: 'one step', levels: 1, steps: 1 },
   { name: 'three steps', levels: 1, steps: 3 },
   { name: 'three levels', levels: 3, steps: 1 },
-])('works off pipelines of $name', async ({ levels, steps }) => {
-  const s = await scene('ordered', {}, { QUEEN_STATE_MAX_BYTES: 120_000 });
+  {
+    name: 'three levels at a quota of rows',
+    levels: 3,
+    steps: 1,
+    quota: { kind: 'kv', maxRows: 150 },
+  },
+  {
+    name: 'one step at a quota of KV bytes',
+    levels: 1,
+    steps: 1,
+    quota: { kind: 'kv', maxBytes: 40_000 },
+  },
+])('works off pipelines of $name', async ({ levels, steps, quota }) => {
+  const s = await scene(
+    'ordered',
+    quota ? { keepFinishedJobs: 1 } : {},
+    quota ? {} : { QUEEN_STATE_MAX_BYTES: 120_000 },
+  );
+  if (quota) await s.post('/resources/quota', { tenant: DEFAULT_TENANT, ...quota });
   let left = await fill(s);
+  const full = quota ? (quota.maxRows ? 'quota_exceeded' : 'storage_quota_exceeded') : 'state_full';
   let [count, idleMinutes] = [0, 0];
   /** Like a worker, it ends what it can. After a refusal it skips the other steps of that kind. */
   const work = async (queue: string): Promise<void> => {
@@ -38,9 +57,9 @@ it.each([
       }
       const payload = { level: data.level + 1 };
       const children = [{ queue: 'c', partition: `c${count++}`, payload }];
-      const { code } = refused.has(kind) ? { code: 'state_full' } : await s.step(message, children);
+      const { code } = refused.has(kind) ? { code: full } : await s.step(message, children);
       if (code === undefined) continue;
-      expect(code).toBe('state_full');
+      expect(code).toBe(full);
       refused.add(kind);
       ack({ status: 'retry', delayMs: 10_000 });
     }
@@ -51,6 +70,14 @@ it.each([
     await s.clock.advance(61_000);
   }
   expect(left).toBe(0);
+});
+
+it("takes a step at the tenant's quota of bytes", async () => {
+  const s = await scene('ordered');
+  await s.post('/resources/quota', { tenant: DEFAULT_TENANT, maxBytes: 100_000 });
+  await fill(s);
+  const children = ['a', 'b'].map((partition) => ({ queue: 'q', partition, payload: 1 }));
+  expect((await s.step(await s.next(), children)).code).toBeUndefined();
 });
 
 it.each([

@@ -7,7 +7,7 @@ import { laneCost, MESSAGE_BYTES } from '../../state/cost.ts';
 import type { Demand } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { namedBytes, OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
-import { RESERVE_SHARE } from './reserve.ts';
+import { RESERVE_SHARE, reserveShareOf } from './reserve.ts';
 import { Quotas } from './state.ts';
 import type { QuotaLimit } from './state.ts';
 import { TokenBucket } from './token-bucket.ts';
@@ -28,7 +28,7 @@ const CODES = {
 const TOMBSTONE_QUOTA_FACTOR = 2;
 
 /** The limit that a request would exceed. */
-interface Excess {
+export interface Excess {
   readonly limit: QuotaLimit;
   readonly message: string;
   readonly retryAfterSeconds?: number;
@@ -72,17 +72,21 @@ export function refusePushOverQuota(
   return excess && refuse(context, excess);
 }
 
-/** Refuses messages that will be stored later, as a push of them would be refused now. */
+/**
+ * Refuses messages that will be stored later, as a push of them would be refused now.
+ * @param rank see `Growth.rank`.
+ */
 export function refuseDemandOverQuota(
   context: PlanContext,
   { queues, bytes }: Demand,
+  rank?: number,
 ): Refused | undefined {
   const quota = quotaOf(context);
   if (quota === undefined) return undefined;
   const excess =
     suspension(quota) ??
     queueExcess(context, quota, queues) ??
-    byteExcess(context, quota, bytes) ??
+    byteExcess(context, quota, bytes, rank === undefined ? 1 : 1 + reserveShareOf(rank)) ??
     rateExcess(context, quota);
   return excess && refuse(context, excess);
 }

@@ -3,16 +3,20 @@
 
 import type { CommandOf, FeatureQuota, QuotaFeature, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import type { Growth } from '../../state/state-budget.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { kvUsageOf } from '../kv/usage.ts';
 import { Schedules } from '../schedules/state.ts';
 import { Timers } from '../timers/state.ts';
 import { refuse } from './enforce.ts';
-import { RESERVE_SHARE } from './reserve.ts';
+import type { Excess } from './enforce.ts';
+import { reserveShareOf } from './reserve.ts';
 import { Quotas } from './state.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 const US_PER_SECOND = 1_000_000;
+
+type KvGrowth = Omit<Growth, 'parts'> & { readonly rows: number };
 
 /** Counts a call against the caller's rate of reads or of writes, or refuses it. */
 export function admitKvCall(context: PlanContext, use: 'read' | 'write'): Refused | undefined {
@@ -35,23 +39,26 @@ export function admitKvCall(context: PlanContext, use: 'read' | 'write'): Refuse
 }
 
 /** Refuses KV writes that would take the caller beyond its rows or bytes. Either growth may be negative. */
-export function refuseKvGrowth(
-  context: PlanContext,
-  growth: { readonly rows: number; readonly bytes: number; readonly isFinishing?: boolean },
-): Refused | undefined {
+export function refuseKvGrowth(context: PlanContext, growth: KvGrowth): Refused | undefined {
+  const excess = kvExcess(context, growth);
+  return excess && refuse(context, excess);
+}
+
+/** The limit that such writes would exceed. Counts no refusal. */
+export function kvExcess(context: PlanContext, growth: KvGrowth): Excess | undefined {
   const quota = quotaOf(context, 'kv');
   if (quota === undefined) return undefined;
   const { maxRows = Infinity, maxBytes = Infinity } = quota;
   const { count, bytes } = kvUsageOf(context.state, context.scope.tenant);
-  const factor = growth.isFinishing ? 1 + RESERVE_SHARE : 1;
-  const reserveRows = growth.isFinishing ? Math.ceil(maxRows * RESERVE_SHARE) : 0;
+  const share = growth.isFinishing ? reserveShareOf(growth.rank) : 0;
+  const reserveRows = share && Math.ceil(maxRows * share);
   if (growth.rows > 0 && count + growth.rows > maxRows + reserveRows) {
     const message = `the tenant may have ${maxRows} KV rows and permits: delete keys, or ask an operator to raise maxRows`;
-    return refuse(context, { limit: 'rows', message });
+    return { limit: 'rows', message };
   }
-  if (growth.bytes > 0 && bytes + growth.bytes > maxBytes * factor) {
+  if (growth.bytes > 0 && bytes + growth.bytes > maxBytes * (1 + share)) {
     const message = `the tenant may have ${maxBytes} bytes of KV rows: delete keys, or ask an operator to raise maxBytes of its kv quota`;
-    return refuse(context, { limit: 'bytes', message });
+    return { limit: 'bytes', message };
   }
   return undefined;
 }

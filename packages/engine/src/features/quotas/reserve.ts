@@ -39,6 +39,11 @@ interface Grant {
   raisedUs: number;
 }
 
+/** How far finishing work may pass a quota. Steps leave a part of that to higher ranks, as they do in the reserve. */
+export function reserveShareOf(rank: number | undefined): number {
+  return rank === undefined ? RESERVE_SHARE : (RESERVE_SHARE * (rank + 1)) / (rank + 2);
+}
+
 export class Reserve {
   /** The results of jobs that found no room while this node led. */
   lostResults = 0;

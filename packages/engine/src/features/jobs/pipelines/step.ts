@@ -11,6 +11,7 @@ import type { PreparedRider } from '../../../state/feature-types.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { WORK } from '../../../state/work.ts';
+import { kvExcess, refuseKvGrowth } from '../../quotas/feature-limits.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { fitsShare } from '../../quotas/state-growth.ts';
 import { NOT_HELD, holderOf, jobToChange, markOf } from '../change.ts';
@@ -49,14 +50,12 @@ export function planStep(
   const priority = job.flags >>> PRIORITY_SHIFT;
   const items = sent.items.map((it) => ({ ...it, priority: it.priority ?? priority }));
   let command = { ...sent, items };
-  let submit = prepareJobs(context, command);
-  if (
-    submit.kind !== 'refused' &&
-    !fitsShare(context, submit.growthBytes + linkBytesOf(context, command))
-  ) {
+  const rank = rankOf(state.feature(Jobs), job);
+  let submit = prepareJobs(context, command, undefined, rank);
+  if (submit.kind !== 'refused' && needsReserve(context, command, submit.growthBytes)) {
     // The reserve must come back for the next steps. A child's record still lasts while its parent needs it.
     command = { ...sent, items: items.map((it) => ({ ...it, keepSeconds: 1 })) };
-    submit = prepareJobs(context, command);
+    submit = prepareJobs(context, command, undefined, rank);
   }
   if (submit.kind === 'refused') return submit;
   const refusal =
@@ -90,6 +89,17 @@ function linkBytesOf({ scope }: PlanContext, { items }: JobsCommand): number {
   return (items.length + 2) * (LINK_BYTES + scope.tenant.length);
 }
 
+/** See `Growth.rank`. */
+function rankOf(jobs: Jobs, job: Job | undefined): number {
+  return job === undefined ? 0 : job.step + rankOf(jobs, jobs.get(job.parent));
+}
+
+function needsReserve(context: PlanContext, command: JobsCommand, growthBytes: number): boolean {
+  const bytes = growthBytes + linkBytesOf(context, command);
+  const rows = command.items.length;
+  return !fitsShare(context, bytes) || kvExcess(context, { rows, bytes }) !== undefined;
+}
+
 /** A step finishes work, as a transaction with an ack does, so it may use the reserve. */
 function refuseRoom(
   context: PlanContext,
@@ -99,9 +109,7 @@ function refuseRoom(
 ): Refused | undefined {
   const { state, scope, quotas } = context;
   const { items, step } = command;
-  const jobs = state.feature(Jobs);
-  let rank = 0;
-  for (let it: Job | undefined = job; it !== undefined; it = jobs.get(it.parent)) rank += it.step;
+  const finishing = { isFinishing: true, rank: rankOf(state.feature(Jobs), job) };
   const linkBytes = linkBytesOf(context, command);
   const dataBytes = items.length * LISTED_BYTES + utf8Size(step!.state ?? '');
   return (
@@ -109,11 +117,14 @@ function refuseRoom(
       bytes: cost.bytes + linkBytes + dataBytes,
       work: cost.work + items.length * WORK.ROW,
     }) ??
-    quotas.refuseKvGrowth(context, { rows: 0, bytes: growthBytes + linkBytes + dataBytes }) ??
+    refuseKvGrowth(context, {
+      rows: 0,
+      bytes: growthBytes + linkBytes + dataBytes,
+      ...finishing,
+    }) ??
     quotas.refuseStateGrowth(context, {
       bytes: growthBytes + linkBytes,
-      isFinishing: true,
-      rank,
+      ...finishing,
       parts: () => [...growthParts!(), { holder: queueHolder(scope, job.queue), bytes: linkBytes }],
     })
   );

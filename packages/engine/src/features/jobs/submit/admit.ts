@@ -48,11 +48,15 @@ export function planJobs(context: PlanContext, command: JobsCommand): JobsOutcom
   return decision.kind === 'refused' ? decision : commitAlone(context, decision);
 }
 
-/** Decides a submit. In a transaction or a step, the refusal of one item is that of all. */
+/**
+ * Decides a submit. In a transaction or a step, the refusal of one item is that of all.
+ * @param rank that of a step; see `Growth.rank`.
+ */
 export function prepareJobs(
   context: PlanContext,
   command: JobsCommand,
   transaction?: TransactionCommand,
+  rank?: number,
 ): PreparedRider<JobsOutcome> | Refused {
   const admission = new Admission(context, command, transaction);
   const { isAtomic } = admission;
@@ -74,7 +78,7 @@ export function prepareJobs(
   const { growthBytes, bytes, work, partitions } = admission;
   return (
     refusePaused(context) ??
-    admission.refusal() ?? {
+    admission.refusal(rank) ?? {
       kind: 'prepared',
       growthBytes: growthBytes + admission.promisedBytes,
       growthParts: () => admission.growthParts(),
@@ -201,7 +205,7 @@ class Admission {
   }
 
   /** A submit that only repeats earlier ones always passes. */
-  refusal(): Refused | undefined {
+  refusal(rank: number | undefined): Refused | undefined {
     if (this.growthBytes === 0) return undefined;
     const context = this.#context;
     const { entryBytesMax } = context.limits;
@@ -211,10 +215,12 @@ class Admission {
     }
     const bytes = this.bytes + this.growthBytes + this.partitions.size * OBJECT_BYTES.PARTITION;
     return (
-      refuseDemandOverQuota(context, { queues: this.#newQueues, bytes }) ??
+      refuseDemandOverQuota(context, { queues: this.#newQueues, bytes }, rank) ??
       refuseKvGrowth(context, {
         rows: this.#rows.length,
         bytes: this.growthBytes + this.#loggedBytes,
+        isFinishing: rank !== undefined,
+        rank,
       })
     );
   }
