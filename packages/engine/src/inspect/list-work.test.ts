@@ -10,7 +10,7 @@ import { readTraceNames } from '../features/traces/queries.ts';
 import { readDeadLetters } from '../messaging/dead-letters/list.ts';
 import { completed, EngineView } from '../state/view.ts';
 import type { Read } from '../state/view.ts';
-import { EngineDriver } from '../testing.ts';
+import { EngineDriver, jobsCommand } from '../testing.ts';
 import { pushMany, settle, take, withShared } from '../testing/pop-mode.ts';
 import { readMessages } from './messages/message-list.ts';
 import { MESSAGE_STATUSES } from './messages/message-status.ts';
@@ -175,4 +175,29 @@ test('the totals look at a partition that only waits once, until it is leased ag
   driver.wait(3601);
   driver.pop({ queue: 'q', batch: 7, partitions: 7 });
   expect(totals()).toMatchObject([{ pending: count, inFlight: 7 }]);
+});
+
+test('the totals look at a waiting parent once, until its partition changes', () => {
+  const driver = newDriver();
+  const ids = Array.from({ length: 5 * MANY }, (_, i) => `p${i}`);
+  for (const id of ids) {
+    const item = { queue: 'q', group: 'g', id, partition: id, payload: 1 };
+    driver.plan(jobsCommand([item], driver.mintId()));
+    const { lease } = driver.pop({ queue: 'q', group: 'g', partition: id, batch: 1 });
+    const child = { queue: 'c', id: `child-${id}`, payload: 1 };
+    driver.plan({
+      ...jobsCommand([child], driver.mintId()),
+      step: { id, continues: true, leaseId: lease },
+    });
+  }
+  driver.wait(100);
+  const read = (view) => readTotals(view, { queue: 'q' });
+  const totals = () => completed(read(new EngineView(driver.engine.state, driver.nowUs)));
+  const withLag = (seconds) => [{ groups: [{ lagWithoutParentsSeconds: seconds }] }];
+  expect(totals()).toMatchObject(withLag(0));
+  expect(inFewSteps(driver, read)).toMatchObject(withLag(0));
+  driver.plan({ kind: 'changeJob', id: `child-${ids.at(-1)}`, action: 'cancel' });
+  while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
+    driver.cycle(() => driver.engine.planDue());
+  expect(totals()).toMatchObject(withLag(expect.closeTo(100, -1)));
 });

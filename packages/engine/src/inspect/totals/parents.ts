@@ -3,6 +3,7 @@
 import { SUSPENDED_US } from '@queen-ts/protocol/internal';
 import { Jobs } from '../../features/jobs/records/state.ts';
 import type { GroupState } from '../../state/queue-state.ts';
+import { BucketTable } from '../../state/totals/bucket-table.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { flushTotals, resume } from './flush.ts';
 import { BUCKET_UNITS, cursorLag, timeByOrdinal } from './lag.ts';
@@ -24,11 +25,10 @@ export function* findOldestBesideParents(view: EngineView, group: GroupState): R
   let oldestUs = Infinity;
   const visit = (ordinal: number, isInNewestBlock: boolean): number => {
     const us = timeOf(ordinal, isInNewestBlock);
-    if (us < oldestUs)
-      oldestUs = Math.min(
-        oldestUs,
-        timeBesideParents(view, group, queue.partitions.row(ordinal)) ?? us,
-      );
+    if (us >= oldestUs) return us;
+    const otherUs = timeBesideParents(view, group, queue.partitions.row(ordinal)) ?? us;
+    if (otherUs === Infinity) (tally.blocked ??= new BucketTable()).add(ordinal, false);
+    oldestUs = Math.min(oldestUs, otherUs);
     return us;
   };
   yield* flushTotals(view);
@@ -38,8 +38,8 @@ export function* findOldestBesideParents(view: EngineView, group: GroupState): R
   const lowest = lagging.lowestBucket();
   for (let i = -1; i < lagging.end; i += 1) {
     const bucket = i < 0 ? lowest : i;
-    if (i === lowest || lagging.members(bucket) === 0 || lagging.boundUs(bucket) >= oldestUs)
-      continue;
+    const members = lagging.members(bucket) & ~(tally.blocked?.members(bucket) ?? 0);
+    if (i === lowest || members === 0 || lagging.boundUs(bucket) >= oldestUs) continue;
     lagging.refine(bucket, visit);
     if (view.spend(BUCKET_UNITS) && !(yield* resume(view, queue))) return Infinity;
   }

@@ -51,6 +51,7 @@ export function tallyAppend(
     }
     const isLagging = own.lagging.has(ordinal);
     own.pending += count;
+    own.blocked?.delete(ordinal);
     if (!isLagging && retained > 0) own.settledPartitions -= 1;
     indexAppend(own.lagging, ordinal, isLagging, createdUs);
     if (name === QUEUE_MODE_GROUP) continue;
@@ -88,6 +89,7 @@ export function tallyCursorPut(
   const tally = (queue.tally ??= new QueueTally());
   const ordinal = partitions.ordinal.get(row);
   own.cursors.add(ordinal, isTimed);
+  own.blocked?.delete(ordinal);
   tally.setTimed(ordinal, isTimed || isAnyTimed(queue, ordinal));
   if (!isMove) return true;
   const tail = partitions.tail.get(row);

@@ -166,6 +166,7 @@ export function tallyPartition(
     const cursorRow = group.cursors === 0 ? 0 : cursors.find(row, group.number);
     const own = group.tally;
     if (changes !== undefined) {
+      own.blocked?.delete(ordinal);
       if (cursorRow === 0) own.lagging.remove(ordinal);
       else indexCursor(state, cursorRow, own.lagging, row, changes);
       if (own.unread !== undefined) indexUnread(state, cursorRow, own.unread, row, changes);
@@ -238,6 +239,7 @@ export function unindexPartition(queue: QueueState, ordinal: number): void {
   queue.tally?.timed.delete(ordinal);
   for (const { tally } of queue.groups) {
     tally.cursors.delete(ordinal);
+    tally.blocked?.delete(ordinal);
     tally.lagging.remove(ordinal);
     if (tally.unread !== undefined) removeUnread(tally.unread, ordinal);
   }

@@ -62,6 +62,8 @@ export class GroupTally {
   /** The retained messages that are settled, and the partitions whose retained messages are all settled. */
   settled = 0;
   settledPartitions = 0;
+  /** Where a read has found nothing pending but waiting parents and what they block. Any change removes a partition. */
+  blocked: BucketTable | undefined = undefined;
   /** Cursors past offset 0. */
   advancedCursors = 0;
   /** Undefined while the group is not registered. */
