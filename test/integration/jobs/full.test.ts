@@ -76,7 +76,7 @@ test.each([
     node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
   if (quota) await setQuota(quota);
   else await fill(node, () => ({ queue: 'backlog' }), 100);
-  const children = Array.from({ length: quota ? 1 : 500 }, () => ({ queue: 'q2', payload: 1 }));
+  const children = Array.from({ length: quota ? 2 : 500 }, () => ({ queue: 'q2', payload: 1 }));
   void node.queen
     .queue('q')
     .group('g')
