@@ -31,6 +31,9 @@ const LOADS: Readonly<Record<string, string>> = {
 const CPU_RATIO_MAX = 1.1;
 const P99_RATIO_MAX = 1.15;
 
+/** Single rounds of the entity load differ by about the allowed ratio, so the median of three would fail by chance. */
+const ENTITY_ROUNDS_FACTOR = 3;
+
 /** The built checkouts by name. */
 type Builds = ReadonlyMap<string, string>;
 
@@ -54,9 +57,10 @@ export const benchmark = defineBenchmark({
     for (const commit of releases) builds.set(commit, await buildRelease(commit));
     for (const load of only) {
       const isLatency = load === 'latency';
+      const rounds = run.settings.rounds * (load === 'entity' ? ENTITY_ROUNDS_FACTOR : 1);
       await (isLatency
         ? measureLatency(run, builds)
-        : run.turns({ seconds }, (stage) => cpuTurns(stage, builds, load)));
+        : run.turns({ seconds, rounds }, (stage) => cpuTurns(stage, builds, load)));
       const [value, most] = isLatency
         ? [DELIVERY.p99, P99_RATIO_MAX]
         : [`${load}, ${CPU}`, CPU_RATIO_MAX];
