@@ -75,7 +75,7 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     key: ['eve/1', 'bob/1', 'eve', 'bob'],
     keys: ['eve/1', 'bob/1'],
     timerKey: ['eve', 'bob'],
-    ...Object.fromEntries(['id', 'ids', 'dependsOn'].map((it) => [it, ['eve', 'bob']])),
+    ...Object.fromEntries(['id', 'ids', 'dependsOn', 'parent'].map((it) => [it, ['eve', 'bob']])),
     jobId: [eve['jobId'] ?? 'eve', 'bob'],
     group: ['app', 'other'],
     state: ['waiting'],
