@@ -164,7 +164,9 @@ async function start(kind: string) {
       const waits = path.includes('wait=true') || init.body?.includes('"wait":true');
       while (waits && !(await Promise.race([pending, broker.clock.advance(1)])));
       const response = await pending;
-      const isEndless = waits && path.startsWith('watch');
+      const isEndless = path.startsWith('watch')
+        ? waits
+        : response.headers.get('content-type')?.includes('event-stream');
       const text = await (isEndless ? firstChunkOf(response) : response.text());
       return {
         status: response.status,
@@ -273,16 +275,25 @@ function popOf(partition: string): string {
   return `pop/queue/inbox/partition/${partition}?consumerGroup=app&wait=false&batch=1`;
 }
 
-function requestOf({ method, path, parameters }: (typeof ROUTES)[number], values) {
+/** A parameter that can be in the path or in the query is sent in one of them. */
+function requestOf(
+  { method, path, parameters }: (typeof ROUTES)[number],
+  values,
+  prefersQuery: boolean,
+) {
+  const isInBoth = (name: string): boolean =>
+    parameters.filter((it) => it.name === name).length > 1;
   const inPart = (part: string) =>
     Object.fromEntries(
       parameters
-        .filter((it) => it.in === part && it.name in values)
+        .filter((it) => it.in === part && it.name in values && (prefersQuery || !isInBoth(it.name)))
         .map(({ name }) => [name, String(values[name])]),
     );
   const filled = path
     .replace('/api/v1/', '')
-    .replaceAll(/\{(\w+)\}/g, (_, name) => encodeURIComponent(values[name]));
+    .replaceAll(/\{(\w+)\}/g, (_, name) =>
+      prefersQuery && isInBoth(name) ? '-' : encodeURIComponent(values[name]),
+    );
   return [
     method,
     `${filled}?${new URLSearchParams(inPart('query')).toString()}`,
@@ -311,13 +322,25 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     });
     const accepted = new Set<string>();
     let own;
+    /** Random fields can spoil the one request that would be accepted, so a route gets further rounds until one is. */
+    function* attemptsAt({ id, schema }) {
+      for (let round = 0; round < 4 && !accepted.has(id); round += 1) {
+        yield* makersOf(dice, '', schema);
+        // In an ordered group, a child in Eve's only partition would be behind its parent.
+        if (id === 'submitJobChildren')
+          yield (texts) => ({ jobId: texts.jobId[0], body: { children: [] } });
+      }
+    }
     // The first pop can decide how a group starts, so Eve pops before Bob has.
     for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
-      if (['completeJob', 'submitJobChildren'].includes(route.id)) own = await runningJob(eve);
-      for (const make of makersOf(dice, '', route.schema)) {
+      const needsJob = ['completeJob', 'submitJobChildren'].includes(route.id);
+      if (needsJob) own = await runningJob(eve);
+      for (const make of attemptsAt(route)) {
         // With all of Bob's names at once, only the grants keep a request from working.
         const texts = dice.chance(0.25) ? textsOf(bob.held, bob.held) : textsOf(own, bob.held);
-        const request = requestOf(route, make(texts));
+        const values = make(texts);
+        if (needsJob) values.body.leaseId ??= own.receipt ?? own.leaseId;
+        const request = requestOf(route, values, dice.chance(0.5));
         const { status, text, messages } = await eve(...request);
         own = messages?.[0] ?? own;
         if (status < 300) accepted.add(route.id);
