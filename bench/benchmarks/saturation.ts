@@ -76,7 +76,8 @@ async function recordAndReplay(setup: Setup, entryMs: number): Promise<Values> {
   const { stage, only, rate, load } = setup;
   const file = join(stage.folder(), 'entries');
   const [leader] = await startNodes(stage, [1], {
-    ...NO_PAYLOADS,
+    // The planner reads some earlier blocks of the entity load, so it needs the real log.
+    ...(load === 'entity' ? { store: 'empty' } : NO_PAYLOADS),
     load,
     clients: true,
     peers: { role: 'followers', file, entryMs },
