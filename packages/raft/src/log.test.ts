@@ -36,6 +36,14 @@ describe('RaftLog', () => {
     expect(() => log.commitTo(4)).toThrow('commit 4 beyond the log 3');
   });
 
+  it('lists only the next 64 entries that wait for a persist', () => {
+    const log = new RaftLog({ store: storeOf([1]), commitIndex: 0, appliedIndex: 0 });
+    const entries = Array.from({ length: 100 }, (_, i) => entryOf(i + 2, 1));
+    log.append(entries);
+    log.takeUnpersisted(2 * ENTRY_OVERHEAD_BYTES);
+    expect(log.waiting).toEqual(entries.slice(2, 66));
+  });
+
   it('compares logs by last term, then by length', () => {
     const log = new RaftLog({ store: storeOf([1, 2, 2]), commitIndex: 0, appliedIndex: 0 });
     const verdicts = [

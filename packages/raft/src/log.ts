@@ -9,6 +9,9 @@ import type { Entry, LogReader } from './ports.ts';
 /** The fixed size that each entry adds to its own bytes in every limit. */
 export const ENTRY_OVERHEAD_BYTES = 32;
 
+/** Twice as many entries as the log's store can compress ahead of their append. */
+const WAITING_ENTRIES_MAX = 64;
+
 /** The size of an entry for limits and windows, in bytes. */
 export function entrySizeBytes(entry: Entry): number {
   return entry.head.length + entry.payload.length + ENTRY_OVERHEAD_BYTES;
@@ -202,9 +205,10 @@ export class RaftLog {
     return entries;
   }
 
-  /** The entries that no persist has taken yet. */
+  /** The first of the entries that no persist has taken yet. */
   get waiting(): Entry[] {
-    return this.#window.slice(this.#persistingIndex + 1 - this.#windowFrom);
+    const start = this.#persistingIndex + 1 - this.#windowFrom;
+    return this.#window.slice(start, start + WAITING_ENTRIES_MAX);
   }
 
   /**

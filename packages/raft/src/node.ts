@@ -253,7 +253,7 @@ export class RaftNode {
     return statusOf(this.#core);
   }
 
-  /** The entries that wait for a later persist than the running one. A conflict may still replace them. */
+  /** The first entries that wait for a later persist than the running one. A conflict may still replace them. */
   get waitingEntries(): readonly Entry[] {
     return this.#core.log.waiting;
   }
