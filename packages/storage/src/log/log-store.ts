@@ -67,6 +67,8 @@ export class LevelLogStore implements LogStore, ColdReader {
   /** The entries of the append in flight, which the database does not have yet. */
   #writing: readonly Entry[] = [];
   #appending: Promise<void> | undefined;
+  /** Whether the append in flight has begun its write, for which it may have to wait. */
+  #hasWriteBegun = false;
   #compacting: Promise<void> = Promise.resolve();
   #installing: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -175,13 +177,14 @@ export class LevelLogStore implements LogStore, ColdReader {
       await this.#appending;
     } finally {
       this.#appending = undefined;
+      this.#hasWriteBegun = false;
     }
   }
 
   prepare(entries: readonly Entry[]): void {
     const { thread, packer } = this.#log;
     // Otherwise these entries would be compressed before those of the append that is about to begin.
-    if (this.#appending === undefined || !packer.isEnabled) return;
+    if (!this.#hasWriteBegun || !packer.isEnabled) return;
     thread?.prepare(entries, packer.hasSegments);
   }
 
@@ -248,9 +251,10 @@ export class LevelLogStore implements LogStore, ColdReader {
     let checksum: number;
     try {
       if (batch.truncated.length > 0) await bound.retreat(before);
-      checksum = await gate.append(() =>
-        thread?.takes(batch) ? thread.append(batch) : writeAppendBatch(this.#log, batch),
-      );
+      checksum = await gate.append(() => {
+        this.#hasWriteBegun = true;
+        return thread?.takes(batch) ? thread.append(batch) : writeAppendBatch(this.#log, batch);
+      });
     } catch (error) {
       throw latch.trip(`append to ${this.#log.path}`, error);
     }

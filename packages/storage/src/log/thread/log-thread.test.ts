@@ -208,6 +208,25 @@ describe('entries that are prepared during an append', () => {
     expect(thread.ring.usedBytes).toBe(0);
   });
 
+  it('never reach the thread before the running append, and follow it at once', () =>
+    withTemporaryDirectory(async (path) => {
+      const thread = new SharedLog();
+      const waiting = [thread.share(largeEntry(3, { term: 2 }))];
+      await withLog(path, { thread }, async ({ log }) => {
+        await log.append(LARGE.slice(0, 1));
+        // A truncation waits for the durable bound before it writes.
+        let appending = log.append([largeEntry(1, { term: 2 })]);
+        log.prepare!(waiting);
+        await appending;
+        // This one is too small for the thread.
+        appending = log.append([entryOf({ index: 2, term: 2 })]);
+        log.prepare!(waiting);
+        const kinds = thread.jobs.map(({ kind }) => kind).filter((kind) => kind !== 'forget');
+        await appending;
+        expect(kinds).toEqual(['open', 'append', 'append', 'prepare']);
+      });
+    }));
+
   it('take at most 16 MiB, keep their memory while it is read, and are not stored by a close', () =>
     withTemporaryDirectory(async (path) => {
       const thread = new SharedLog();
