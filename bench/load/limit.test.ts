@@ -7,16 +7,24 @@ it.each([
   [{ rate: 1000 }, 'none below --rate. The busiest is the core thread of a'],
   [{ rate: 2000, log: { run: 0.9, wait: 0 } }, 'the log thread of b, which runs 90 %'],
   [{ log: { run: 0.4, wait: 0.5 } }, 'the cores: the log thread of b waits for one 50 %'],
+  [
+    { core: { run: 0.7, wait: 0.02 }, log: { run: 0.66, wait: 0.22 } },
+    'the log thread of b, which runs 66 %',
+  ],
+  [
+    { core: { run: 0.9, wait: 0 }, log: { run: 0.5, wait: 0.45 } },
+    'the core thread of a, which runs 90 %',
+  ],
   [{ busiestThread: 0.95 }, 'the generator'],
   [{ replicationMs: 30 }, 'the link from the leader to the followers, at 80 Mbit/s'],
   [{ replicationMs: 30, writeMs: 14 }, 'the log writes of b'],
   [{ p50: 60 }, 'the way from the generator'],
 ])('names the limit of %j', (given, text) => {
-  const { rate = 0, log = IDLE, busiestThread = 0.3 } = given;
+  const { rate = 0, core = IDLE, log = IDLE, busiestThread = 0.3 } = given;
   const { replicationMs = 3, writeMs = 1, p50 = 6 } = given;
   const leader = { megabytesPerSecond: 10, replicationMs, pushMs: 5 };
   const members = [
-    { url: 'a', threads: { core: IDLE }, writeMs: 1, leader },
+    { url: 'a', threads: { core }, writeMs: 1, leader },
     { url: 'b', threads: { core: IDLE, log }, writeMs },
   ];
   const result = {

@@ -20,11 +20,13 @@ export function limitOf(result: Measured, members: readonly MemberUse[]): string
   );
   const busiest = highest(threads, ({ run }) => run);
   const starved = highest(threads, ({ wait }) => wait);
-  const busy = `${busiest.name}, which runs ${percent(busiest.run)} of the time`;
+  const full = threads.filter(({ run, wait }) => run + wait >= FULL && wait < STARVED);
+  const busy = ({ name, run }: typeof busiest): string =>
+    `${name}, which runs ${percent(run)} of the time`;
   const { rate } = result.options;
   if (rate > 0 && result.pushedPerSecond >= RATE_REACHED * rate)
-    return `none below --rate. The busiest is ${busy}`;
-  if (busiest.run + busiest.wait >= FULL && busiest.wait < STARVED) return busy;
+    return `none below --rate. The busiest is ${busy(busiest)}`;
+  if (full.length > 0) return busy(highest(full, ({ run, wait }) => run + wait));
   if (starved.wait >= STARVED)
     return `the cores: ${starved.name} waits for one ${percent(starved.wait)} of the time`;
   if (result.generator.busiestThread >= FULL) return 'the generator: raise --processes';
