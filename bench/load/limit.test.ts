@@ -19,16 +19,19 @@ it.each([
   [{ replicationMs: 30 }, 'the link from the leader to the followers, at 80 Mbit/s'],
   [{ replicationMs: 30, writeMs: 14 }, 'the log writes of b'],
   [{ p50: 60 }, 'the way from the generator'],
+  [{ rate: 2000, p50: 60 }, 'the way from the generator'],
+  [{ rate: 2000, p50: 5000, partitions: 2 }, 'to the leader and back: a push waits 15.0 ms'],
+  [{ rate: 2000, p50: 5000, producers: 1, replicationMs: 9 }, 'the link from the leader'],
 ])('names the limit of %j', (given, text) => {
   const { rate = 0, core = IDLE, log = IDLE, busiestThread = 0.3 } = given;
-  const { replicationMs = 3, writeMs = 1, p50 = 6 } = given;
+  const { replicationMs = 3, writeMs = 1, p50 = 6, producers = 6, partitions = 100 } = given;
   const leader = { megabytesPerSecond: 10, replicationMs, pushMs: 5 };
   const members = [
     { url: 'a', threads: { core }, writeMs: 1, leader },
     { url: 'b', threads: { core: IDLE, log }, writeMs },
   ];
   const result = {
-    options: { rate },
+    options: { rate, producers, partitions, batch: 10 },
     pushedPerSecond: 1000,
     generator: { busiestThread },
     latencies: { push: { p50 } },

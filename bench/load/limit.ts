@@ -10,7 +10,7 @@ const STARVED = 0.25;
 const RATE_REACHED = 0.97;
 
 type Measured = Pick<LoadResult, 'pushedPerSecond' | 'generator' | 'latencies'> & {
-  readonly options: Pick<LoadResult['options'], 'rate'>;
+  readonly options: Pick<LoadResult['options'], 'rate' | 'producers' | 'partitions' | 'batch'>;
 };
 
 /** Returns one sentence. `members` is not empty. */
@@ -34,7 +34,10 @@ export function limitOf(result: Measured, members: readonly MemberUse[]): string
 }
 
 /** No thread is full, so the rate is the pushes in flight divided by the time that each takes. */
-function longestWait({ options, latencies }: Measured, members: readonly MemberUse[]): string {
+function longestWait(
+  { options, latencies, pushedPerSecond }: Measured,
+  members: readonly MemberUse[],
+): string {
   const leading = members.find(({ leader }) => leader !== undefined);
   if (leading?.leader === undefined) return 'no thread of these members: list the leader in --url';
   const { replicationMs, pushMs, megabytesPerSecond } = leading.leader;
@@ -42,6 +45,9 @@ function longestWait({ options, latencies }: Measured, members: readonly MemberU
   // A commit needs the leader's disk and the faster follower's.
   const follower = followers.toSorted((a, b) => a.writeMs - b.writeMs)[0] ?? leading;
   const writer = highest([leading, follower], ({ writeMs }) => writeMs);
+  const inFlight = Math.min(options.producers, options.partitions) * options.batch;
+  // With a rate that is not reached, latency includes the time since the push was due.
+  const roundTripMs = Math.min(latencies.push.p50, (1000 * inFlight) / pushedPerSecond);
   const waits = [
     {
       // An entry waits for the running write, and then for its own.
@@ -49,11 +55,7 @@ function longestWait({ options, latencies }: Measured, members: readonly MemberU
       what: `the link from the leader to the followers, at ${(8 * megabytesPerSecond).toFixed(0)} Mbit/s to each`,
     },
     { ms: 2 * writer.writeMs, what: `the log writes of ${writer.url}` },
-    {
-      // With a rate that is not reached, latency includes the time since the push was due.
-      ms: options.rate > 0 ? 0 : latencies.push.p50 - pushMs,
-      what: 'the way from the generator to the leader and back',
-    },
+    { ms: roundTripMs - pushMs, what: 'the way from the generator to the leader and back' },
   ];
   const { ms, what } = highest(waits, (it) => it.ms);
   return `${what}: a push waits ${ms.toFixed(1)} ms there, and no thread is full. Raise --producers to see whether that is latency or capacity`;
