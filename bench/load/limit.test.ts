@@ -19,11 +19,24 @@ it.each([
   [{ replicationMs: 30 }, 'the link from the leader to the followers, at 80 Mbit/s'],
   [{ replicationMs: 30, writeMs: 14 }, 'the log writes of b'],
   [{ p50: 60 }, 'the way from the generator'],
+  [
+    { p50: 60, errors: { 'push 429 overloaded': 150, 'push 429 queue_full': 100 } },
+    'refusals: 20 % of the pushes got a 429',
+  ],
+  [
+    { log: { run: 0.9, wait: 0 }, errors: { 'push 429': 250 } },
+    'retried. The busiest is the log thread of b',
+  ],
+  [
+    { p50: 60, errors: { 'push 429 overloaded': 1, 'pop 429 overloaded': 500 } },
+    'the way from the generator',
+  ],
+  [{ rate: 1000, errors: { 'push 429 overloaded': 250 } }, 'none below --rate'],
   [{ rate: 2000, p50: 60 }, 'the way from the generator'],
   [{ rate: 2000, p50: 5000, partitions: 2 }, 'to the leader and back: a push waits 15.0 ms'],
   [{ rate: 2000, p50: 5000, producers: 1, replicationMs: 9 }, 'the link from the leader'],
 ])('names the limit of %j', (given, text) => {
-  const { rate = 0, core = IDLE, log = IDLE, busiestThread = 0.3 } = given;
+  const { rate = 0, core = IDLE, log = IDLE, busiestThread = 0.3, errors = {} } = given;
   const { replicationMs = 3, writeMs = 1, p50 = 6, producers = 6, partitions = 100 } = given;
   const leader = { megabytesPerSecond: 10, replicationMs, pushMs: 5 };
   const members = [
@@ -34,7 +47,8 @@ it.each([
     options: { rate, producers, partitions, batch: 10 },
     pushedPerSecond: 1000,
     generator: { busiestThread },
-    latencies: { push: { p50 } },
+    latencies: { push: { p50, count: 1000 } },
+    errors,
   };
   expect(limitOf(result, members)).toContain(text);
 });

@@ -1,5 +1,6 @@
 // Names what limits a load, from the use of the members' threads and from where a push spends its time.
 
+import { sumOf } from '../runner/statistics.ts';
 import type { MemberUse } from './member-use.ts';
 import type { LoadResult } from './result.ts';
 
@@ -7,9 +8,11 @@ import type { LoadResult } from './result.ts';
 const FULL = 0.85;
 /** A thread that waits for a core for this share of the time is held back by other threads. */
 const STARVED = 0.25;
+/** Even this share of refused pushes lowers the rate, because the pause before a retry lasts for many pushes. */
+const OFTEN_REFUSED = 0.01;
 const RATE_REACHED = 0.97;
 
-type Measured = Pick<LoadResult, 'pushedPerSecond' | 'generator' | 'latencies'> & {
+type Measured = Pick<LoadResult, 'pushedPerSecond' | 'generator' | 'latencies' | 'errors'> & {
   readonly options: Pick<LoadResult['options'], 'rate' | 'producers' | 'partitions' | 'batch'>;
 };
 
@@ -26,11 +29,21 @@ export function limitOf(result: Measured, members: readonly MemberUse[]): string
   const { rate } = result.options;
   if (rate > 0 && result.pushedPerSecond >= RATE_REACHED * rate)
     return `none below --rate. The busiest is ${busy(busiest)}`;
+  const refused = refusedShare(result);
+  if (refused >= OFTEN_REFUSED)
+    return `refusals: ${percent(refused)} of the pushes got a 429 and were retried. The busiest is ${busy(busiest)}`;
   if (full.length > 0) return busy(highest(full, ({ run, wait }) => run + wait));
   if (starved.wait >= STARVED)
     return `the cores: ${starved.name} waits for one ${percent(starved.wait)} of the time`;
   if (result.generator.busiestThread >= FULL) return 'the generator: raise --processes';
   return longestWait(result, members);
+}
+
+function refusedShare({ errors, latencies }: Measured): number {
+  const refused = sumOf(
+    Object.entries(errors).map(([what, count]) => (what.startsWith('push 429') ? count : 0)),
+  );
+  return refused / Math.max(1, refused + latencies.push.count);
 }
 
 /** No thread is full, so the rate is the pushes in flight divided by the time that each takes. */
