@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { limitOf } from './limit.ts';
+import { isGeneratorBound } from './report-text.ts';
 
 const IDLE = { run: 0.2, wait: 0.01 };
 
@@ -16,6 +17,7 @@ it.each([
     'the core thread of a, which runs 90 %',
   ],
   [{ busiestThread: 0.95 }, 'the generator'],
+  [{ busiestThread: 0.85 }, 'the generator: raise --processes'],
   [{ replicationMs: 30 }, 'the link from the leader to the followers, at 80 Mbit/s'],
   [{ replicationMs: 30, writeMs: 14 }, 'the log writes of b'],
   [{ p50: 60 }, 'the way from the generator'],
@@ -51,4 +53,11 @@ it.each([
     errors,
   };
   expect(limitOf(result, members)).toContain(text);
+});
+
+it.each([
+  [0.84, false],
+  [0.85, true],
+])('warns of a generator that is busy for %d of the time: %s', (busiestThread, isBound) => {
+  expect(isGeneratorBound({ generator: { cores: 1, busiestThread } })).toBe(isBound);
 });

@@ -5,7 +5,7 @@ import type { MemberUse } from './member-use.ts';
 import type { LoadResult } from './result.ts';
 
 /** A thread that runs or is ready to run for this share of the time is full. */
-const FULL = 0.85;
+export const FULL = 0.85;
 /** A thread that waits for a core for this share of the time is held back by other threads. */
 const STARVED = 0.25;
 /** Even this share of refused pushes lowers the rate, because the pause before a retry lasts for many pushes. */

@@ -1,12 +1,11 @@
 // The result of a run for the terminal.
 
-import { limitOf, percent } from './limit.ts';
+import { FULL, limitOf, percent } from './limit.ts';
 import { OPERATIONS } from './recorder.ts';
 import type { LatencySummary } from './recorder.ts';
 import type { LoadResult, Second } from './result.ts';
 
 const COLUMN = 11;
-const GENERATOR_BOUND = 0.9;
 
 /** One line a second while the load runs. */
 export function liveLine(second: Second): string {
@@ -64,7 +63,7 @@ export function formatResult(result: LoadResult): string {
 
 /** Whether a generator thread was nearly always busy, in which case the cluster may be faster than measured. */
 export function isGeneratorBound({ generator }: Pick<LoadResult, 'generator'>): boolean {
-  return generator.busiestThread > GENERATOR_BOUND;
+  return generator.busiestThread >= FULL;
 }
 
 function memberLines(result: LoadResult): string[] {
