@@ -43,7 +43,7 @@ for id in 1 2 3; do
 done
 
 for id in 1 2 3; do
-  ip netns exec "$prefix-0" curl -fs -o /dev/null --noproxy '*' --retry 120 --retry-delay 1 --retry-all-errors "http://10.1.0.$id:6632/health"
+  ip netns exec "$prefix-0" curl -fsS -o /dev/null --noproxy '*' --retry 120 --retry-delay 1 --retry-all-errors "http://10.1.0.$id:6632/health"
 done
 ip netns exec "$prefix-0" npm run --silent bench -- --url http://10.1.0.1:6632,http://10.1.0.2:6632,http://10.1.0.3:6632 \
   --shape bulk --partitions 10000000 --prefill tiny --pick random --processes 8 "$@"
