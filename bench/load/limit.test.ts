@@ -4,7 +4,15 @@ import { isGeneratorBound } from './report-text.ts';
 
 const IDLE = { run: 0.2, wait: 0.01 };
 
-it.each([
+type Given = Partial<
+  Record<
+    'rate' | 'producers' | 'partitions' | 'busiestThread' | 'replicationMs' | 'writeMs' | 'p50',
+    number
+  > &
+    Record<'core' | 'log', typeof IDLE> & { errors: Record<string, number> }
+>;
+
+it.each<[Given, string]>([
   [{ rate: 1000 }, 'none below --rate. The busiest is the core thread of a'],
   [{ rate: 2000, log: { run: 0.9, wait: 0 } }, 'the log thread of b, which runs 90 %'],
   [{ log: { run: 0.4, wait: 0.5 } }, 'the cores: the log thread of b waits for one 50 %'],
@@ -42,13 +50,13 @@ it.each([
   const { replicationMs = 3, writeMs = 1, p50 = 6, producers = 6, partitions = 100 } = given;
   const leader = { megabytesPerSecond: 10, replicationMs, pushMs: 5 };
   const members = [
-    { url: 'a', threads: { core }, writeMs: 1, leader },
-    { url: 'b', threads: { core: IDLE, log }, writeMs },
+    { url: 'a', threads: { core }, writeMs: 1, leader, cores: 1, writing: 0 },
+    { url: 'b', threads: { core: IDLE, log }, writeMs, leader: undefined, cores: 1, writing: 0 },
   ];
   const result = {
     options: { rate, producers, partitions, batch: 10 },
     pushedPerSecond: 1000,
-    generator: { busiestThread },
+    generator: { cores: 1, busiestThread },
     latencies: { push: { p50, count: 1000 } },
     errors,
   };

@@ -12,8 +12,9 @@ const STARVED = 0.25;
 const OFTEN_REFUSED = 0.01;
 const RATE_REACHED = 0.97;
 
-type Measured = Pick<LoadResult, 'pushedPerSecond' | 'generator' | 'latencies' | 'errors'> & {
+type Measured = Pick<LoadResult, 'pushedPerSecond' | 'generator' | 'errors'> & {
   readonly options: Pick<LoadResult['options'], 'rate' | 'producers' | 'partitions' | 'batch'>;
+  readonly latencies: { readonly push: Record<'p50' | 'count', number> };
 };
 
 /** Returns one sentence. `members` is not empty. */
