@@ -88,7 +88,7 @@ export class Jobs implements Workload {
       );
     }
     // A repeated submit that made a second job shows here.
-    const { completed } = await queen.countJobs();
+    const { completed } = await queen.countJobs({ queue: QUEUE });
     const expected = [...this.#ends.values()].filter((it) => it.state === 'completed').length;
     findings.expect(completed === expected, () => `${completed} jobs completed, not ${expected}`);
     await queen.close();

@@ -32,6 +32,7 @@ import { Jobs } from './jobs.ts';
 import { Ledger } from './ledger.ts';
 import { createMemoryGroup, describePressure } from './memory-group.ts';
 import { OutboxWorkload } from './outbox.ts';
+import { Pipelines } from './pipelines.ts';
 import { planStandby } from './standby.ts';
 
 const GIB = 2 ** 30;
@@ -202,6 +203,7 @@ function workloads(): WorkloadKind[] {
     },
     { name: 'ledger', make: (context, { urls }) => new Ledger(context, urls, timing) },
     { name: 'jobs', make: (_, { urls }) => new Jobs(urls, timing) },
+    { name: 'pipelines', make: (context, { urls }) => new Pipelines(urls, timing, context.rng()) },
     { name: 'outbox', make: (context, { urls }) => new OutboxWorkload(context, urls, database) },
     deletions(timing, { ...kept, name: 'deleted', partitions: 1000 }),
     ...(hasDisk ? [fullDisk(timing, cluster.member(3))] : []),
