@@ -47,6 +47,12 @@ it.each([12, 110, 221, 222])('seed %i violates nothing with awkward names', asyn
   expect(hasNul).toBe(true);
 });
 
+it('finishes the mixed workload when routes leave a backlog and a pop brings one message', async () => {
+  const { violation, faults } = await runSeed({ seed: 212 });
+  expect(violation).toBeUndefined();
+  expect(faults.get('historyCopied')).toBeGreaterThan(200);
+});
+
 // These seeds have pop mode, timers, a stream, KV, topics, Kafka and acks by lease between them.
 it.for(
   [124, 167, 219, 221].flatMap((seed, i) =>

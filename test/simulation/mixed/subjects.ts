@@ -52,12 +52,13 @@ export class Subject {
   }
 
   /** Pops its own partition without any option, and completes what it gets. */
-  *consume(queue: string): Script {
+  *consume(queue: string): Script<Outcome | undefined> {
     const fields = { queue, partition: this.name, group: GROUP.web };
     const outcome = yield* consume(this.#scene, fields, this.#access);
     this.#judge(this.name, outcome);
     if (outcome?.kind === 'pop' && outcome.conflation)
       this.#violate('gets a conflated delivery, which only another subject has asked for');
+    return outcome;
   }
 
   *#push(entity: string): Script {
@@ -69,7 +70,7 @@ export class Subject {
   *#pop(partition: string): Script {
     const scene = this.#scene;
     const { dice } = scene;
-    if (this.name !== 'eve') return yield* this.consume(scene.queue());
+    if (this.name !== 'eve') return void (yield* this.consume(scene.queue()));
     const fields: PopFields = {
       queue: scene.queue(),
       partition,

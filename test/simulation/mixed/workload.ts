@@ -15,6 +15,9 @@ export const PROGRESS = 'everything makes progress once faults and quotas are li
 
 const OPEN_LIMITS = { rate: undefined, partitionRate: undefined, maxInFlight: undefined };
 
+/** Under a small `popBytesMax`, a pop brings one message, and routes can have copied hundreds. */
+const POPS_PER_ROUND = 20;
+
 export class MixedWorkload {
   readonly checks: MixedChecks;
   readonly #scene: Scene;
@@ -91,13 +94,7 @@ export class MixedWorkload {
       yield* this.checks.jobs.readResults();
       yield* submit({ kind: 'schedule', op: 'delete', name: operator.SCHEDULE });
     }
-    for (const { queue, group } of this.#backlogs()) {
-      const outcome = yield* group === GROUP.web
-        ? this.#subjects[0]!.consume(queue)
-        : consume(scene, { queue, group });
-      if (outcome?.kind !== 'pop' || outcome.claims.length === 0)
-        yield* this.#unblock(queue, group);
-    }
+    for (const { queue, group } of this.#backlogs()) yield* this.#drain(queue, group);
     for (const watcher of this.#watchers) if (watcher.isBehind) yield* watcher.readPage();
   }
 
@@ -107,6 +104,17 @@ export class MixedWorkload {
     for (const queue of SOURCES) {
       if (scene.dice.chance(0.7))
         yield* submit(operator.configureCommand(scene, queue, presetOptions(scene.dice)));
+    }
+  }
+
+  *#drain(queue: string, group: string): Script {
+    for (let pops = 0; pops < POPS_PER_ROUND; pops += 1) {
+      const outcome = yield* group === GROUP.web
+        ? this.#subjects[0]!.consume(queue)
+        : consume(this.#scene, { queue, group });
+      if (outcome?.kind === 'pop' && outcome.claims.length > 0) continue;
+      if (pops === 0) yield* this.#unblock(queue, group);
+      return;
     }
   }
 
