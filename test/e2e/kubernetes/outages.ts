@@ -1,6 +1,7 @@
 // Scenarios that stop all writes on purpose. They follow deploy/README.md, and run without load.
 
 import assert from 'node:assert/strict';
+import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { findProgram } from '@queen-ts/bench/programs';
 import { CLIENTS, POD_FOLDER, startPushes } from './clients.ts';
@@ -80,7 +81,9 @@ async function restore(release: Release): Promise<void> {
 
 /** The continuous backup writes to SeaweedFS, which runs beside the clients. */
 async function restoreFromS3(release: Release): Promise<void> {
-  await kubectl('cp', findProgram('weed', 'QUEEN_TEST_SEAWEEDFS'), `${CLIENTS}:${POD_FOLDER}/weed`);
+  // `kubectl cp` would copy a symbolic link as a link.
+  const weed = realpathSync(findProgram('weed', 'QUEEN_TEST_SEAWEEDFS'));
+  await kubectl('cp', weed, `${CLIENTS}:${POD_FOLDER}/weed`);
   const variables = [
     'AWS_ACCESS_KEY_ID=backup',
     `AWS_SECRET_ACCESS_KEY=${crypto.randomUUID()}`,
