@@ -3,7 +3,6 @@
 // every other transaction.
 
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { propertiesFile } from '@queen-ts/bench/apache-kafka';
 import type { Stage } from '@queen-ts/bench/stage';
@@ -66,6 +65,21 @@ async function copy(library: string, stage: Stage): Promise<string> {
 async function count(stage: Stage): Promise<string> {
   const target = await startCluster(stage);
   let [folder, starts] = ['', 0];
+  const wordCount = (): Command => {
+    const settings = propertiesFile(stage, {
+      'bootstrap.servers': target.address,
+      'application.id': 'count',
+      'processing.guarantee': 'exactly_once_v2',
+      'state.dir': folder,
+      'num.stream.threads': '2',
+      // Without a cache, every count is written.
+      'statestore.cache.max.bytes': '0',
+      'max.poll.records': '100',
+      'session.timeout.ms': '6000',
+      'heartbeat.interval.ms': '1000',
+    });
+    return ownClass('WordCount', [settings]);
+  };
   const trial = new Trial(stage, target, {
     topics: ['lines', 'counts'],
     instances: 1,
@@ -73,33 +87,22 @@ async function count(stage: Stage): Promise<string> {
     command() {
       // Every other start has lost its local state.
       if (starts++ % 2 === 0) folder = stage.folder();
-      const settings = propertiesFile(stage, {
-        'bootstrap.servers': target.address,
-        'application.id': 'count',
-        'processing.guarantee': 'exactly_once_v2',
-        'state.dir': folder,
-        'num.stream.threads': '2',
-        // Without a cache, every count is written.
-        'statestore.cache.max.bytes': '0',
-        'max.poll.records': '100',
-        'session.timeout.ms': '6000',
-        'heartbeat.interval.ms': '1000',
-      });
-      return ownClass('WordCount', [settings]);
+      return wordCount();
     },
     record: (key) => ({ value: key }),
   });
   const seen = await trial.run();
-  const checkpoints = globSync(join(folder, 'count/*/.checkpoint')).flatMap((it) =>
-    readFileSync(it, 'utf8').split('\n'),
-  );
+  // Streams notes the offsets that Produce has returned. If they are right, a start after a clean stop restores nothing.
   const changelog = 'count-totals-changelog';
   const ends = await connected(kafkaFor(target).admin(), (it) => it.fetchTopicOffsets(changelog));
-  for (const { partition, high } of ends) {
-    const line = `${changelog} ${partition} ${Number(high) - 1}`;
-    assert(checkpoints.includes(line), `no checkpoint "${line}" in ${checkpoints.join()}`);
-  }
-  return `${seen}; checkpoints at the changelog's end`;
+  const restarted = new Program(stage, wordCount());
+  await restarted.until('its restores', () => new Set(restarted.lines).size >= ends.length);
+  await restarted.stop();
+  assert.deepEqual(
+    new Set(restarted.lines),
+    new Set(ends.map(({ partition, high }) => `${partition} ${high}`)),
+  );
+  return `${seen}; a restart begins at the changelog's end`;
 }
 
 class Trial {
