@@ -87,7 +87,6 @@ export class MixedWorkload {
 
   /** Works off one round of what is left. Repeat it until nothing is {@link unfinished}. */
   *finish(liftsLimits: boolean): Script {
-    const scene = this.#scene;
     if (liftsLimits) {
       yield* startAll();
       yield* this.checks.pool.resumeAll();
