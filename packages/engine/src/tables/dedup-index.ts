@@ -12,6 +12,7 @@
 import { assert } from '@queen-ts/base';
 import { ID_WORDS } from '@queen-ts/protocol';
 import { U48_MAX } from './chunked-columns.ts';
+import { DedupCandidates } from './dedup-candidates.ts';
 import type { DedupRun, FrozenRun, RunSlice } from './dedup-run.ts';
 import { DedupRuns } from './dedup-runs.ts';
 import type { KeptSpan } from './dedup-runs.ts';
@@ -142,9 +143,7 @@ export class DedupIndex {
    */
   #run: DedupRun | undefined = undefined;
   #spilledTo = 0;
-  /** Offsets found by the last {@link find}, ascending, and their number. */
-  #candidates = new Float64Array(16);
-  #candidateCount = 0;
+  readonly #candidates = new DedupCandidates();
   /** Receives what {@link prefetch} loads, so that the compiler keeps the loads. */
   prefetched = 0;
   /** No id was created after this time. */
@@ -228,8 +227,8 @@ export class DedupIndex {
     this.findInTable(partition, words, at, sinceUs);
     PREFETCHED.lows[0] = this.#tag.low;
     this.prefetched = this.#runs.prefetch(PREFETCHED.lows, 1);
-    this.#runs.find(this.#tag, sinceUs, this.#nominate);
-    return this.#candidateCount;
+    this.#runs.find(this.#tag, sinceUs, this.#candidates.add);
+    return this.#candidates.count;
   }
 
   /** As {@link find}, without the ids that were spilled. */
@@ -237,7 +236,7 @@ export class DedupIndex {
     const tag = this.#tagOf(partition, words, at);
     const segment = this.#segmentOf(tag.top);
     const { slotCount } = segment;
-    this.#candidateCount = 0;
+    this.#candidates.count = 0;
     let slot = homeSlot(tag.low, slotCount);
     for (let low = segment.tagLow(slot); low !== 0; low = segment.tagLow(slot)) {
       if (
@@ -249,7 +248,7 @@ export class DedupIndex {
       }
       slot = slot + 1 === slotCount ? 0 : slot + 1;
     }
-    return this.#candidateCount;
+    return this.#candidates.count;
   }
 
   /**
@@ -274,10 +273,7 @@ export class DedupIndex {
 
   /** Offset of the last {@link find}'s candidate: position 0 is the lowest one. */
   candidate(position: number): number {
-    if (!(position < this.#candidateCount)) {
-      assert(false, () => `candidate ${position} of ${this.#candidateCount}`);
-    }
-    return this.#candidates[position] as number;
+    return this.#candidates.at(position);
   }
 
   /**
@@ -401,24 +397,7 @@ export class DedupIndex {
   #nominateSlot(segment: DedupSegment, slot: number, sinceUs: number): void {
     const number = segment.slice(slot);
     if (!this.#slices.isLive(number) || this.#slices.lastUs(number) < sinceUs) return;
-    this.#nominate(segment.offset(slot));
-  }
-
-  readonly #nominate = (offset: number): void => {
-    if (this.#candidateCount === this.#candidates.length) this.#growCandidates();
-    const candidates = this.#candidates;
-    let position = this.#candidateCount;
-    for (; position > 0 && (candidates[position - 1] as number) > offset; position -= 1) {
-      candidates[position] = candidates[position - 1] as number;
-    }
-    candidates[position] = offset;
-    this.#candidateCount += 1;
-  };
-
-  #growCandidates(): void {
-    const grown = new Float64Array(this.#candidates.length * 2);
-    grown.set(this.#candidates);
-    this.#candidates = grown;
+    this.#candidates.add(segment.offset(slot));
   }
 
   /** Slice that takes an entry of this time. */
