@@ -2,7 +2,7 @@
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed } from '@queen-ts/engine';
-import { readDependencies, readJobPage } from '@queen-ts/engine/internal';
+import { readDependencies, readJob, readJobPage } from '@queen-ts/engine/internal';
 import {
   checkTotals,
   dump,
@@ -32,7 +32,7 @@ class Run {
   readonly #dice: Dice;
   readonly #driver: EngineDriver;
   readonly #isPopMode: boolean;
-  /** Whether parents name each other's children. The reach of a retry with dependents then depends on the order of background work. */
+  /** Whether parents name each other's children. */
   readonly #shares: boolean;
   readonly #jobs = [];
   /** By partition, the jobs whose messages are not settled. */
@@ -185,6 +185,7 @@ class Run {
       waits: true,
       isReached: true,
       isTolerant: continues,
+      stepMessage: message,
     });
     return true;
   }
@@ -218,10 +219,11 @@ class Run {
   retry(): void {
     const failed = this.#jobs.filter((it) => it.state === 'failed');
     if (failed.length === 0) return;
-    const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5) && !this.#shares];
+    const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5)];
     const { retried } = this.#plan({ kind: 'retryJob', id: job.id, dependents });
     expect(retried).toBe(this.#reopen(job));
-    if (retried && dependents) this.#reopenDependents(job);
+    const descendants = failed.filter((it) => it !== job && isOpen(it));
+    if (retried && dependents) this.#reopenDependents(job, descendants);
   }
 
   #reopen(job): boolean {
@@ -233,6 +235,7 @@ class Run {
       waits: job.hasFailedChild,
       isReached: false,
       hasFailedChild: false,
+      stepMessage: undefined,
     });
     if (!job.isHeld) this.#lines[job.partition].push(job);
     if (job.isHeld || job.waits) job.blockers = job.needs;
@@ -240,16 +243,28 @@ class Run {
     return true;
   }
 
-  #reopenDependents(job): void {
+  /** Background work retries the `descendants`. Until then, their failure may still stop a job that needs them too. */
+  #reopenDependents(job, descendants): void {
+    const isShownFailed = ({ id }) =>
+      completed(readJob(this.#driver.replica.view(0), id)).job.state === 'failed';
     for (const it of this.#jobs) {
+      if (it.needs.some((need) => descendants.includes(need)) && isShownFailed(it)) continue;
       const isCause = it.needs.includes(job) && (it.isHeld || it.hasFailedChild);
-      if (isCause && !it.needs.some(hasFailed) && this.#reopen(it)) this.#reopenDependents(it);
+      if (isCause && !it.needs.some(hasFailed) && this.#reopen(it))
+        this.#reopenDependents(it, descendants);
     }
   }
 
   /** None of these may let a waiting parent run. */
   nudge(): void {
     this.#plan({ kind: 'retryGroup', ...AT });
+    if (this.#isPopMode) return;
+    for (const [head] of Object.values(this.#lines)) {
+      if (head?.stepMessage === undefined) continue;
+      const { id, partitionNumber } = head.stepMessage;
+      const [acked] = this.#driver.ack([{ id, partition: partitionNumber }], 'g');
+      expect(acked.error, 'an ack without a lease').toBe('invalid lease');
+    }
   }
 
   restart(): void {
