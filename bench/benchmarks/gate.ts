@@ -31,8 +31,8 @@ const LOADS: Readonly<Record<string, string>> = {
 const CPU_RATIO_MAX = 1.1;
 const P99_RATIO_MAX = 1.15;
 
-/** Single rounds of the entity load differ by about the allowed ratio, so the median of three would fail by chance. */
-const ENTITY_ROUNDS_FACTOR = 3;
+/** Single rounds of a CPU figure differ by more than the allowed ratio, so the median of three would fail by chance. */
+const CPU_ROUNDS_FACTOR = 3;
 
 /** The built checkouts by name. */
 type Builds = ReadonlyMap<string, string>;
@@ -55,9 +55,9 @@ export const benchmark = defineBenchmark({
   measure: async (run, { only, releases, seconds }) => {
     const builds = new Map([[OWN, ROOT]]);
     for (const commit of releases) builds.set(commit, await buildRelease(commit));
+    const rounds = run.settings.rounds * CPU_ROUNDS_FACTOR;
     for (const load of only) {
       const isLatency = load === 'latency';
-      const rounds = run.settings.rounds * (load === 'entity' ? ENTITY_ROUNDS_FACTOR : 1);
       await (isLatency
         ? measureLatency(run, builds)
         : run.turns({ seconds, rounds }, (stage) => cpuTurns(stage, builds, load)));
