@@ -41,7 +41,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: {
         description: 'The node is ready.',
         schema: Health,
-        example: { status: 'healthy', engine: 'raft', version: '0.5.0', raft: RAFT },
+        example: { status: 'healthy', engine: 'raft', version: '0.6.0', raft: RAFT },
       },
       503: {
         description: 'The node is not ready; `reason` says why.',
@@ -66,7 +66,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: {
         description: 'The node takes writes.',
         schema: Health,
-        example: { status: 'healthy', engine: 'raft', version: '0.5.0', raft: RAFT },
+        example: { status: 'healthy', engine: 'raft', version: '0.6.0', raft: RAFT },
       },
       503: { description: 'It does not; `reason` says why.', schema: Unwritable },
     },
