@@ -366,9 +366,12 @@ class Run {
   }
 }
 
+/** Seeds in which a parent resumes behind another one, whose child then fails. */
+const REGRESSIONS = [348, 902, 1101];
+
 it('pipelines do what the model does', () => {
-  for (let i = 0; i < (isLongSuite() ? caseCount(500) : 20); i += 1) {
-    const seed = testSeed() + i;
+  const length = isLongSuite() ? caseCount(500) : 20;
+  for (const seed of [...REGRESSIONS, ...Array.from({ length }, (_, i) => testSeed() + i)]) {
     try {
       new Run(seed).play(120);
     } catch (cause) {

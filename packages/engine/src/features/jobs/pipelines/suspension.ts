@@ -14,6 +14,7 @@ import {
 } from '../../../messaging/groups/cursor-row.ts';
 import { readHandout, waiting } from '../../../messaging/pop-mode/handout-row.ts';
 import { newCursor } from '../../../state/cursors.ts';
+import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
@@ -80,6 +81,13 @@ export function holdSuspended(context: PlanContext, at: GroupAt, offset: number)
   return true;
 }
 
+/** Whether a cursor is at a waiting parent before `offset`. It must stay suspended, or that parent could not fail with a child. */
+function waitsBefore(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {
+  const next = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(at.row));
+  const { from } = unsettledRun(state.handouts, cursorRow, next);
+  return from < offset && unsuspendedEnd(state, at, [from, from + 1], 1) === from;
+}
+
 /** Handles a `RESUME` row. The job's own message may be gone, and the later ones must go on. */
 export function stepResume(context: PlanContext, key: Uint8Array): void {
   const { state } = context;
@@ -93,7 +101,10 @@ export function stepResume(context: PlanContext, key: Uint8Array): void {
   )) {
     const cursorRow = cursors.find(row, group.number);
     if (cursorRow === 0) continue;
-    if (cursors.backoffUntilUs(cursorRow) === SUSPENDED_US)
+    if (
+      cursors.backoffUntilUs(cursorRow) === SUSPENDED_US &&
+      !waitsBefore(state, { group, row }, cursorRow, place.offset)
+    )
       context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     const handout = group.suspendedHandouts && handouts.find(cursorRow, place.offset);
     if (handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US)
