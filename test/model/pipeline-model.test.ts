@@ -73,6 +73,8 @@ class Run {
         this.#compare('the end');
       }
     expect(this.#jobs.filter(isOpen).map(({ id }) => id)).toEqual([]);
+    // A cancelled record stays until its group has passed the message.
+    for (const partition of PARTITIONS) this.work(partition);
     this.#driver.wait(30 * 86_400);
     for (let round = 0; round < 40; round += 1) {
       this.#plan();
@@ -366,8 +368,12 @@ class Run {
   }
 }
 
-/** Seeds in which a parent resumes behind another one, whose child then fails. */
-const REGRESSIONS = [348, 902, 1101];
+const REGRESSIONS = [
+  // A parent resumes behind another one, whose child then fails.
+  348, 902, 1101,
+  // Both parents of a shared child are cancelled, and its sibling depends on it.
+  963,
+];
 
 it('pipelines do what the model does', () => {
   const length = isLongSuite() ? caseCount(500) : 20;

@@ -125,17 +125,26 @@ function reject(context: PlanContext, at: GroupAt, offset: number, error: string
   appendNotices(context);
 }
 
-/** Handles an `ABORT` row: cancels a child and so its descendants. The newest goes first, or it would fail with a sibling. */
-export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row): void {
+/** Handles an `ABORT` row: cancels a child and so its descendants. */
+export function stepAbort(context: PlanContext, { key }: Row): void {
+  if (abortNextChild(context, key)) return;
+  const orphan = orphanOf(context.state, context.state.feature(Jobs).get(lastNumber(key)));
+  if (orphan === undefined) return setSide(context, key);
+  // If the orphan's own parent has children left to cancel, those keep their order.
+  if (!abortNextChild(context, sideKey(orphan.tenant, SIDE.ABORT, orphan.parent).slice()))
+    abort(context, orphan);
+}
+
+/** Returns false if the `ABORT` row is absent or has no child left. The newest goes first, or it would fail with a sibling. */
+function abortNextChild(context: PlanContext, key: Uint8Array): boolean {
   const jobs = context.state.feature(Jobs);
-  const serial = jobs.lists.byParent.floor([lastNumber(key), lastNumber(value)], 1)?.[1];
-  if (serial === undefined) {
-    const orphan = orphanOf(context.state, jobs.get(lastNumber(key)));
-    if (orphan === undefined) return setSide(context, key);
-    return abort(context, orphan);
-  }
-  setSide(context, key, numbersKey(serial - 1), deadlineUs);
+  const row = jobs.side.get(key);
+  if (row === undefined) return false;
+  const serial = jobs.lists.byParent.floor([lastNumber(key), lastNumber(row.value)], 1)?.[1];
+  if (serial === undefined) return false;
+  setSide(context, key, numbersKey(serial - 1), row.deadlineUs);
   abort(context, jobs.get(serial)!);
+  return true;
 }
 
 function abort(context: PlanContext, job: Job): void {
