@@ -165,10 +165,10 @@ function isShared(state: State, { tenant, serial, parent }: Job): boolean {
   });
 }
 
-/** A child of another parent that has gone on only for this job. */
+/** The newest child of another parent that has gone on only for this job. */
 function orphanOf(state: State, job: Job | undefined): Job | undefined {
   const jobs = state.feature(Jobs);
-  for (const [, serial] of job ? awaitedBy(state, job).toReversed() : []) {
+  for (const [, serial] of job ? awaitedBy(state, job).toSorted((a, b) => b[1] - a[1]) : []) {
     chargeWork(state, WORK.ROW);
     const child = isOpenState(jobs.stateOf(serial)) ? jobs.get(serial)! : undefined;
     if (child?.parent && isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child))
