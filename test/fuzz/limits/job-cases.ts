@@ -1,6 +1,6 @@
 // The limits of the routes for jobs, by route id.
 
-import { limitCase, names } from './limit-case.ts';
+import { ANY_PAYLOAD, limitCase, names } from './limit-case.ts';
 import type { LimitCase } from './limit-case.ts';
 import { headersOf, MESSAGE_LIMITS } from './message-cases.ts';
 import { times } from './scene.ts';
@@ -37,7 +37,7 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
         key: { max: 512, status: 400 },
         headerCount: MESSAGE_LIMITS.headerCount,
         headerBytes: MESSAGE_LIMITS.headerBytes,
-        payload: { max: 2 ** 20, status: 413 },
+        payload: ANY_PAYLOAD,
       },
       body: (scene, sizes) => ({
         jobs: times(sizes.count, (i) => ({
@@ -107,7 +107,7 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
   completeJob: [
     limitCase({
       ...STARTED,
-      limits: { progress: PROGRESS, result: { max: 56 * 1024, status: 413 } },
+      limits: { progress: PROGRESS, result: ANY_PAYLOAD },
       body: (scene, { progress, result }) => ({
         leaseId: scene.message(0).leaseId,
         progress: scene.json(progress),

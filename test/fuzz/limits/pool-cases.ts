@@ -5,11 +5,14 @@ import type { LimitCase } from './limit-case.ts';
 import { times } from './scene.ts';
 import type { Scene } from './scene.ts';
 
-const POOL = { max: 128, status: 400 };
-const KEY = { max: 1024, status: 400 };
+const POOL = { max: 128, status: 413 };
+const KEY = { max: 1024, status: 413 };
 const REASON = { max: 256, status: 400 };
 
-const keyPath = (scene: Scene, { key }) => ({ pool: scene.text(128), key: scene.text(key) });
+/** The limits of a pool's name and of a key count characters, not bytes. */
+const characters = (scene: Scene, count: number): string => scene.text(10).padEnd(count, 'é');
+
+const keyPath = (scene: Scene, { key }) => ({ pool: scene.text(128), key: characters(scene, key) });
 
 async function createPool(scene: Scene): Promise<void> {
   const groups = [{ queue: scene.queue, group: scene.group }];
@@ -26,7 +29,7 @@ export const POOL_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
         groups: { max: 100, status: 400 },
         pattern: { max: 256, status: 400 },
       },
-      path: (scene, { pool }) => ({ pool: scene.text(pool) }),
+      path: (scene, { pool }) => ({ pool: characters(scene, pool) }),
       body: (scene, { groups, pattern }) => {
         const key = '{key}'.padEnd(pattern, '/');
         return {

@@ -58,7 +58,8 @@ const PARAMETERS: Readonly<Record<string, (scene: Scene) => string | undefined>>
     () => undefined,
   ),
   jobId: jobIdOf,
-  parent: jobIdOf,
+  // A list of jobs takes either this or a partition.
+  parent: () => undefined,
   // A search takes either this or a transaction id.
   text: () => undefined,
   // A filter conflicts with the scene's plain group and with labels. `where.test.ts` has its limits.
@@ -146,7 +147,9 @@ export function targetOf({ route, case: it, kind }: Trial, scene: Scene, sizes: 
   const valueOf = (name: string): string | undefined =>
     kind === 'overlong names' ? OVERLONG : (own[name] ?? PARAMETERS[name]?.(scene));
   const query = route.textParameters.flatMap(({ name, in: part }) => {
-    const value = part === 'query' && route.body === undefined ? valueOf(name) : undefined;
+    // A pool's key is either in the path or in the query.
+    const isWanted = part === 'query' && !route.path.includes(`{${name}}`);
+    const value = isWanted && route.body === undefined ? valueOf(name) : undefined;
     return value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`];
   });
   if (/\/(pop|watch)\b/.test(route.path)) query.push('wait=false');
