@@ -15,7 +15,12 @@ const SHORT_RESULT = 64;
 /** A record grows by its times when it runs, which nothing can refuse. */
 const RUN_BYTES = 16;
 
-const SEEDS = Array.from({ length: caseCount(8) }, (_, i) => testSeed(1) + i);
+/** A small namespace collides with a large one in the sketch of their sizes. */
+const REGRESSIONS = [8];
+
+const SEEDS = [
+  ...new Set([...Array.from({ length: caseCount(8) }, (_, i) => testSeed(1) + i), ...REGRESSIONS]),
+];
 
 const json = (size: number): string => `"${'x'.repeat(size - 2)}"`;
 

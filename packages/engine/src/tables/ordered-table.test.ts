@@ -4,6 +4,7 @@ import { CodecError, encodeUtf8, randomBelow, SeededRng } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { OrderedTable } from './ordered-table.ts';
+import { ROW_OVERHEAD_BYTES } from './page.ts';
 import type { Row } from './page.ts';
 import { splitTableKey, tableKey } from './table-keys.ts';
 
@@ -54,6 +55,10 @@ describe('OrderedTable', () => {
       );
       const prefixed = [...model.keys()].filter((key) => key.startsWith(prefix));
       expect(table.countOf(encodeUtf8(prefix))).toBe(prefixed.length);
+      const sizes = prefixed.map((key) => key.length + model.get(key)!.value.length);
+      expect(table.bytesOf(encodeUtf8(prefix))).toBe(
+        sizes.reduce((sum, size) => sum + ROW_OVERHEAD_BYTES + size, 0),
+      );
       const nowUs = 2 ** 50 + 150;
       const due = sorted().filter(({ deadlineUs }) => deadlineUs <= nowUs);
       const all = sorted();

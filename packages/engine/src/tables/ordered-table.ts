@@ -150,6 +150,26 @@ export class OrderedTable {
     return count;
   }
 
+  /** The part of {@link usedBytes} whose keys start with `prefix`, in time proportional to its pages. */
+  bytesOf(prefix: Uint8Array): number {
+    let bytes = 0;
+    for (let index = this.#pageOf(prefix); index < this.#pages.length; index += 1) {
+      const page = this.#pages[index]!;
+      let position = page.lowerBound(prefix);
+      const matches = (at: number): boolean =>
+        equalBytes(page.row(at).key, 0, prefix, 0, prefix.length);
+      if (position === 0 && matches(page.count - 1)) {
+        bytes += usedBytesOf(page);
+        continue;
+      }
+      for (; position < page.count; position += 1) {
+        if (!matches(position)) return bytes;
+        bytes += usedBytesOf({ size: page.sizeOf(position), count: 1 });
+      }
+    }
+    return bytes;
+  }
+
   /** What {@link set} would add to {@link usedBytes}; negative when the row would shrink. */
   growthOf(key: Uint8Array, valueLength: number): number {
     const old = this.get(key);
@@ -330,7 +350,7 @@ function earlier(left: Row | undefined, right: Row | undefined): Row | undefined
     : left;
 }
 
-function usedBytesOf({ size, count }: Page): number {
+function usedBytesOf({ size, count }: Pick<Page, 'size' | 'count'>): number {
   return size + count * (ROW_OVERHEAD_BYTES - rowSize(0, 0));
 }
 

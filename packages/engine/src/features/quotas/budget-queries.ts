@@ -5,6 +5,7 @@ import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
 import type { EngineView, Read } from '../../state/view.ts';
+import { tableKey } from '../../tables/table-keys.ts';
 import { promisedBytesOf } from '../jobs/records/size.ts';
 import { Jobs } from '../jobs/records/state.ts';
 import { namespacesOf } from '../kv/queries.ts';
@@ -13,7 +14,7 @@ import { Schedules } from '../schedules/state.ts';
 import { Streams } from '../streams/state.ts';
 import { Timers } from '../timers/state.ts';
 import { Traces } from '../traces/state.ts';
-import { budgetBytes, namespaceHolder, queueBytes, tenantBytes } from './holders.ts';
+import { budgetBytes, queueBytes, tenantBytes } from './holders.ts';
 import { tenantNames } from './queries.ts';
 
 /** How many tenants and holders are listed, and among how many names of one kind and tenant they are sought. */
@@ -102,7 +103,7 @@ export function* readBudgetHolders(
       if (bytesLeft < (largest.last?.bytes ?? 0)) break;
       truncated ||= namesLeft === 0;
       if (namesLeft-- === 0) break;
-      // The size of a holder is an estimate, and that of its kind is exact.
+      // The size of a queue is an estimate, and that of its kind is exact.
       largest.offer({ ...holder, bytes: Math.min(holder.bytes, bytes) });
       bytesLeft -= holder.bytes;
       if (view.spend(NAME_UNITS)) yield;
@@ -136,13 +137,14 @@ function* holdersOf(
   tenant: string,
   kind: HolderUsage['kind'],
 ): Generator<HolderUsage> {
-  const owner = { state, tenant };
   if (kind === 'kv') {
+    // The sketch of the namespaces' sizes would report a small one as large as those it collides with.
+    const { table } = state.feature(KvState);
     for (const name of namespacesOf(state, tenant))
-      yield { tenant, kind, name, bytes: namespaceHolder(owner, name).heldBytes() };
+      yield { tenant, kind, name, bytes: table.bytesOf(tableKey(tenant, name, '')) };
     return;
   }
   const usage = kind === 'jobs' ? state.feature(Jobs).lists.tenants : state.feature(Timers).usage;
   for (const name of usage.get(tenant)?.queues.keys() ?? [])
-    yield { tenant, kind, name, bytes: queueBytes(owner, name)[kind] };
+    yield { tenant, kind, name, bytes: queueBytes({ state, tenant }, name)[kind] };
 }
