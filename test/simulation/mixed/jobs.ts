@@ -125,7 +125,7 @@ export class MixedJobs {
     });
     for (const { job } of found?.result?.jobs ?? []) {
       if (job.result === undefined) continue;
-      if (!hasOwnResult(job)) this.#violate(job, 'is read with another result');
+      if (!this.#hasOwnResult(job)) this.#violate(job, 'is read with another result');
       if (job.result.length > 64) this.#scene.host.count('jobLongResultRead');
     }
   }
@@ -275,10 +275,18 @@ export class MixedJobs {
     );
     if (isBare && (job.group ?? job.result) === undefined) return undefined;
     // A long result is in the log, or was refused for a full quota.
-    const isLong = resultOf(Number(job.id.slice(1))).length > 64;
+    const isLong = this.#resultsOf(job).some(({ length }) => length > 64);
     const isElsewhere =
       isLong && (job.result === undefined ? job.error !== undefined : job.result[0] === 0);
-    return isElsewhere || hasOwnResult(job) ? undefined : 'lacks the result of its ack';
+    return isElsewhere || this.#hasOwnResult(job) ? undefined : 'lacks the result of its ack';
+  }
+
+  #resultsOf({ id }: Job): string[] {
+    return this.pipelines.payloadSources(id).map((it) => resultOf(Number(it.slice(1))));
+  }
+
+  #hasOwnResult(job: Job): boolean {
+    return this.#resultsOf(job).includes(Buffer.from(job.result ?? []).toString());
   }
 
   #leased({ partition, group, leaseId, leaseFrom, leaseToExclusive }: CursorPutEffect): void {
@@ -346,10 +354,4 @@ export class MixedJobs {
 
 function follows(job: Job, other: Job): boolean {
   return job.key === FOLLOWED_KEY && other.key === FOLLOWED_KEY && other.serial < job.serial;
-}
-
-function hasOwnResult({ id, key, result }: Job): boolean {
-  return (
-    key === FOLLOWED_KEY || Buffer.from(result ?? []).toString() === resultOf(Number(id.slice(1)))
-  );
 }

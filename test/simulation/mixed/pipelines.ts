@@ -37,6 +37,8 @@ export class MixedPipelines {
 
   /** The jobs that have ever ended. One may be open again after a retry. */
   readonly #ended = new Set<string>();
+  /** The partition of each submit with `followUp`, by its id. A job's key cannot tell these, because a replay may take it away. */
+  readonly #followUps = new Map<string, string>();
 
   constructor(scene: Scene, known: Known) {
     this.#scene = scene;
@@ -54,6 +56,13 @@ export class MixedPipelines {
     )?.id;
   }
 
+  /** The ids of the submits whose payload a job may have. */
+  payloadSources(id: string): string[] {
+    const partition = this.#followUps.get(id);
+    if (partition === undefined) return [id];
+    return [...this.#followUps].flatMap(([other, its]) => (its === partition ? other : []));
+  }
+
   *act(): Script {
     const { host, dice } = this.#scene;
     if (host.clusterVersion() < SINCE_VERSION.pipelines) return;
@@ -63,6 +72,7 @@ export class MixedPipelines {
     if (failed.length > 0 && dice.chance(0.5)) return yield* this.#retry(dice.pick(failed));
     const parent = this.#item(dice.pick(ENTITIES));
     const followUp = dice.chance(0.15) && { key: FOLLOWED_KEY, followUp: true };
+    if (followUp) this.#followUps.set(parent.id, parent.partition);
     yield* submit(jobsCommand([{ ...parent, ...followUp }], this.#scene.mint()));
     for (const child of yield* this.#step(parent)) {
       if (dice.chance(0.2)) yield* this.#step(child);
