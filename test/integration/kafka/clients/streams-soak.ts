@@ -51,10 +51,13 @@ export async function streamsSoak(stage: Stage): Promise<string> {
   });
   const seen = `peaks by five minutes in MiB: ${JSON.stringify(peaks)}`;
   const sent = PARTS * PART_SECONDS * WORDS_PER_SECOND;
-  await application.until(`exactly ${sent} counts; ${seen}`, async () => {
+  let counts = 0;
+  await application.until(`${sent} counts; ${seen}`, async () => {
     const ends = await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets('counts'));
-    return ends.reduce((sum, { high }) => sum + Number(high), 0) === sent;
+    counts = ends.reduce((sum, { high }) => sum + Number(high), 0);
+    return counts >= sent;
   });
+  assert.equal(counts, sent, `${counts} counts of ${sent} words`);
   for (const parts of Object.values(peaks))
     assert(Math.max(...parts.slice(-2)) <= GROWTH_MAX * Math.max(...parts.slice(-4, -2)), seen);
   return `${sent} counts; ${seen}`;
