@@ -59,7 +59,7 @@ function start() {
   return {
     pop,
     submit: (...items) => driver.plan(commandOf(items)),
-    waitFor(id: string, { lease }, ...children): void {
+    waitFor: (id: string, { lease }, ...children): void => {
       const step = { id, continues: false, leaseId: lease };
       expect(driver.plan({ ...commandOf(children), step }).kind).toBe('jobs');
     },
@@ -71,12 +71,12 @@ function start() {
         result: '1',
         leaseId: pop(id).lease,
       }),
-    fail(partition: string): void {
+    fail: (partition: string): void => {
       const [{ partitionNumber, id, lease }] = pop(partition).messages;
       driver.ack([{ partition: partitionNumber, id, lease, status: 'dlq' }], 'g');
     },
     cancel: (id: string) => driver.plan({ kind: 'changeJob', id, action: 'cancel' }),
-    planDue(): void {
+    planDue: (): void => {
       while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
         driver.cycle(() => driver.engine.planDue());
     },
