@@ -152,22 +152,17 @@ export class OrderedTable {
 
   /** The part of {@link usedBytes} whose keys start with `prefix`, in time proportional to its pages. */
   bytesOf(prefix: Uint8Array): number {
-    let bytes = 0;
-    for (let index = this.#pageOf(prefix); index < this.#pages.length; index += 1) {
+    const count = this.countOf(prefix);
+    let size = 0;
+    for (let [index, left] = [this.#pageOf(prefix), count]; left > 0; index += 1) {
       const page = this.#pages[index]!;
-      let position = page.lowerBound(prefix);
-      const matches = (at: number): boolean =>
-        equalBytes(page.row(at).key, 0, prefix, 0, prefix.length);
-      if (position === 0 && matches(page.count - 1)) {
-        bytes += usedBytesOf(page);
-        continue;
-      }
-      for (; position < page.count; position += 1) {
-        if (!matches(position)) return bytes;
-        bytes += usedBytesOf({ size: page.sizeOf(position), count: 1 });
-      }
+      const from = page.lowerBound(prefix);
+      const rows = Math.min(left, page.count - from);
+      if (rows === page.count) size += page.size;
+      else for (let i = 0; i < rows; i += 1) size += page.sizeOf(from + i);
+      left -= rows;
     }
-    return bytes;
+    return usedBytesOf({ size, count });
   }
 
   /** What {@link set} would add to {@link usedBytes}; negative when the row would shrink. */
