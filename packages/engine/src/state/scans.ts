@@ -8,6 +8,10 @@ import type { EngineView, Read } from './view.ts';
 const ROW_UNITS = 16;
 const UNIT_BYTES = 16;
 
+/** The work of adding up one page, and the pages of one step. */
+const PAGE_UNITS = 2;
+const STEP_PAGES = 512;
+
 /** Visits rows in key order until `visit` returns false. A row is valid until `visit` returns. */
 export function* scanRows(
   view: EngineView,
@@ -24,6 +28,23 @@ export function* scanRows(
     }
     if (from === before) return;
   }
+}
+
+/** The number and the size of the rows whose key starts with `prefix`. */
+export function* measureRows(
+  view: EngineView,
+  table: OrderedTable,
+  prefix: Uint8Array,
+): Read<{ count: number; usedBytes: number }> {
+  const sum = { count: 0, usedBytes: 0 };
+  for (let from: Uint8Array | undefined = prefix; from !== undefined;) {
+    const part = table.measure(prefix, from, STEP_PAGES);
+    sum.count += part.count;
+    sum.usedBytes += part.usedBytes;
+    from = part.next;
+    if (view.spend(part.pages * PAGE_UNITS)) yield;
+  }
+  return sum;
 }
 
 /** Copies of the first keys with a prefix, for a caller that deletes them. */

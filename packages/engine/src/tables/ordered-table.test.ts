@@ -19,7 +19,22 @@ function restored(pages: Iterable<Uint8Array>) {
   return table;
 }
 
+/** The rows and the bytes of a prefix, added up in parts. */
+function measured(table: OrderedTable, prefix: Uint8Array, pagesMax: number, from = prefix) {
+  const { count, usedBytes, pages, next } = table.measure(prefix, from, pagesMax);
+  expect(pages).toBeLessThanOrEqual(pagesMax);
+  const rest: number[] = next === undefined ? [0, 0] : measured(table, prefix, pagesMax, next);
+  return [count + rest[0]!, usedBytes + rest[1]!];
+}
+
 describe('OrderedTable', () => {
+  it('counts the keys of a prefix that ends in the highest byte', () => {
+    const table = new OrderedTable({ usedBytes: 0 });
+    const keys = [[1], [1, 255], [1, 255, 255], [2], [255], [255, 255], [255, 255, 0]];
+    for (const key of keys) table.set(Uint8Array.from(key), new Uint8Array(5000));
+    expect(keys.map((key) => table.countOf(Uint8Array.from(key)))).toEqual([3, 2, 1, 1, 3, 2, 1]);
+  });
+
   it.each([1, 2, 3])('behaves like a sorted map (seed %i) @slow', (seed) => {
     const rng = new SeededRng(seed);
     const budget = { usedBytes: 0 };
@@ -55,10 +70,13 @@ describe('OrderedTable', () => {
       );
       const prefixed = [...model.keys()].filter((key) => key.startsWith(prefix));
       expect(table.countOf(encodeUtf8(prefix))).toBe(prefixed.length);
-      const sizes = prefixed.map((key) => key.length + model.get(key)!.value.length);
-      expect(table.bytesOf(encodeUtf8(prefix))).toBe(
-        sizes.reduce((sum, size) => sum + ROW_OVERHEAD_BYTES + size, 0),
-      );
+      for (const start of ['', 'a', 'k', 'l', prefix, after]) {
+        const rows = [...model.values()].filter(({ key }) => text(key).startsWith(start));
+        const sizes = rows.map(({ key, value }) => ROW_OVERHEAD_BYTES + key.length + value.length);
+        const expected = [rows.length, sizes.reduce((sum, size) => sum + size, 0)];
+        for (const pagesMax of [1, 2, 5, Infinity])
+          expect(measured(table, encodeUtf8(start), pagesMax)).toEqual(expected);
+      }
       const nowUs = 2 ** 50 + 150;
       const due = sorted().filter(({ deadlineUs }) => deadlineUs <= nowUs);
       const all = sorted();

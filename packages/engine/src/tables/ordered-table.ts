@@ -9,6 +9,7 @@ import { FrozenPages } from './frozen-pages.ts';
 import { Page, PAGE_BYTES_MAX, ROW_OVERHEAD_BYTES, rowSize } from './page.ts';
 import type { Row } from './page.ts';
 import { PagePool } from './page-pool.ts';
+import { prefixRange } from './table-keys.ts';
 
 const KEY_BYTES_MAX = 0xffff;
 const VALUE_BYTES_MAX = 0xff_ffff;
@@ -23,6 +24,16 @@ export interface KeyRange {
   readonly prefix?: Uint8Array | undefined;
   /** Only keys greater than this one. */
   readonly after?: Uint8Array | undefined;
+}
+
+/** A part of the rows with one prefix. */
+interface MeasuredRows {
+  readonly count: number;
+  readonly usedBytes: number;
+  /** How many pages were added up. */
+  readonly pages: number;
+  /** Where the next part starts, unless this is the last. */
+  readonly next: Uint8Array | undefined;
 }
 
 /** One table. Keys compare as unsigned bytes. */
@@ -133,36 +144,36 @@ export class OrderedTable {
     }
   }
 
-  /** The number of rows whose key starts with `prefix`, in time proportional to their pages. */
+  /** The number of rows whose key starts with `prefix`. It adds up one number per page. */
   countOf(prefix: Uint8Array): number {
-    let count = 0;
-    for (let index = this.#pageOf(prefix); index < this.#pages.length; index += 1) {
-      const page = this.#pages[index]!;
-      let position = page.lowerBound(prefix);
-      const matches = (at: number): boolean =>
-        equalBytes(page.row(at).key, 0, prefix, 0, prefix.length);
-      if (position < page.count && !matches(page.count - 1)) {
-        for (; matches(position); position += 1) count += 1;
-        break;
-      }
-      count += page.count - position;
-    }
-    return count;
+    return this.measure(prefix).count;
   }
 
-  /** The part of {@link usedBytes} whose keys start with `prefix`, in time proportional to its pages. */
-  bytesOf(prefix: Uint8Array): number {
-    const count = this.countOf(prefix);
-    let size = 0;
-    for (let [index, left] = [this.#pageOf(prefix), count]; left > 0; index += 1) {
-      const page = this.#pages[index]!;
-      const from = page.lowerBound(prefix);
-      const rows = Math.min(left, page.count - from);
-      if (rows === page.count) size += page.size;
-      else for (let i = 0; i < rows; i += 1) size += page.sizeOf(from + i);
-      left -= rows;
+  /**
+   * Sums the rows whose key starts with `prefix`, over at most `pagesMax` pages. Only the sum of all parts is
+   * equal on all replicas, so a limit is for reads alone.
+   * @param from the `next` of the previous part.
+   */
+  measure(prefix: Uint8Array, from = prefix, pagesMax = Infinity): MeasuredRows {
+    const pages = this.#pages;
+    if (pages.length === 0) return { count: 0, usedBytes: 0, pages: 0, next: undefined };
+    const { toExclusive } = prefixRange(prefix);
+    const isBounded = toExclusive.length > 0;
+    const first = this.#pageOf(from);
+    const last = isBounded ? this.#pageOf(toExclusive) : pages.length - 1;
+    const stop = Math.min(last, first + pagesMax);
+    const [low, high] = [pages[first]!, pages[stop]!];
+    const start = low.lowerBound(from);
+    const lastEnd = isBounded ? high.lowerBound(toExclusive) : high.count;
+    const end = stop < last ? 0 : lastEnd;
+    let count = end - start;
+    let size = high.startOf(end) - low.startOf(start);
+    for (let index = first; index < stop; index += 1) {
+      count += pages[index]!.count;
+      size += pages[index]!.size;
     }
-    return usedBytesOf({ size, count });
+    const next = stop < last ? high.row(0).key.slice() : undefined;
+    return { count, usedBytes: usedBytesOf({ size, count }), pages: stop - first, next };
   }
 
   /** What {@link set} would add to {@link usedBytes}; negative when the row would shrink. */

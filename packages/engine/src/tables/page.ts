@@ -134,14 +134,14 @@ export class Page implements SlotOwner {
     const valueStart = start + HEADER_BYTES + keyLengthAt(this.#bytes, start);
     return {
       key: this.#bytes.subarray(start + HEADER_BYTES, valueStart),
-      value: this.#bytes.subarray(valueStart, this.#startOf(position + 1)),
+      value: this.#bytes.subarray(valueStart, this.startOf(position + 1)),
       deadlineUs: this.#deadlineOf(position),
     };
   }
 
   /** Bytes of one row. */
   sizeOf(position: number): number {
-    return this.#startOf(position + 1) - this.#offsetOf(position);
+    return this.startOf(position + 1) - this.#offsetOf(position);
   }
 
   /** The position of the first row with the earliest deadline in [from, toExclusive), or -1 if none has a deadline. */
@@ -173,7 +173,7 @@ export class Page implements SlotOwner {
 
   /** Inserts a row before `position`. */
   insert(position: number, row: Row): void {
-    const start = this.#startOf(position);
+    const start = this.startOf(position);
     const size = rowSize(row.key.length, row.value.length);
     this.#reserve(this.size + size, this.count + 1);
     const end = this.#words.length;
@@ -189,7 +189,7 @@ export class Page implements SlotOwner {
     const oldDeadlineUs = this.#deadlineOf(position);
     const growth = rowSize(row.key.length, row.value.length) - this.sizeOf(position);
     this.#reserve(this.size + Math.max(growth, 0), this.count);
-    if (growth !== 0) this.#shift(position + 1, this.#startOf(position + 1), growth);
+    if (growth !== 0) this.#shift(position + 1, this.startOf(position + 1), growth);
     this.#write(this.#offsetOf(position), row);
     this.#afterRemoval(oldDeadlineUs);
   }
@@ -197,7 +197,7 @@ export class Page implements SlotOwner {
   remove(position: number): void {
     const oldDeadlineUs = this.#deadlineOf(position);
     this.#unshare();
-    this.#shift(position + 1, this.#startOf(position + 1), -this.sizeOf(position));
+    this.#shift(position + 1, this.startOf(position + 1), -this.sizeOf(position));
     const end = this.#words.length;
     this.#words.copyWithin(end - this.count + 1, end - this.count, end - position - 1);
     this.count -= 1;
@@ -252,7 +252,7 @@ export class Page implements SlotOwner {
   }
 
   /** The byte offset of a row; for the position after the last row, the page's size. */
-  #startOf(position: number): number {
+  startOf(position: number): number {
     return position < this.count ? this.#offsetOf(position) : this.size;
   }
 

@@ -52,7 +52,7 @@ function buildKey(
   return key;
 }
 
-/** The bounds of the keys that start with `prefix`, whose first byte must be below 0xff. They share no memory with it. */
+/** The bounds of the keys that start with `prefix`, in new memory. `toExclusive` is empty if no byte is below 0xff. */
 export function prefixRange(prefix: Uint8Array): { from: Uint8Array; toExclusive: Uint8Array } {
   const toExclusive = prefix.slice(0, prefix.findLastIndex((byte) => byte < 0xff) + 1);
   toExclusive[toExclusive.length - 1]! += 1;

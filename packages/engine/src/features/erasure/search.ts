@@ -10,6 +10,7 @@ import { eachSurvivor } from '../../messaging/lanes/read-survivors.ts';
 import { blockAt, sliceOf } from '../../messaging/lanes/read.ts';
 import type { LaneSlice } from '../../messaging/lanes/read.ts';
 import type { QueueState } from '../../state/queue-state.ts';
+import { measureRows } from '../../state/scans.ts';
 import { entityOf } from '../../state/tenancy/owner.ts';
 import {
   BLOCK_READ_UNITS,
@@ -85,7 +86,8 @@ class Search {
       const { counts, inLanes } = this.#partOf(queue.name);
       if (!queue.isHidden) inLanes.add(current);
       counts.messages += partitions.tail.get(row) - partitions.logStart.get(row);
-      counts.streamKeys += view.state.feature(Streams).table.countOf(partitionPrefix(current));
+      const { table } = view.state.feature(Streams);
+      counts.streamKeys += (yield* measureRows(view, table, partitionPrefix(current))).count;
       for (const letter of eachDeadLetter(view, current)) {
         if (letter === undefined) yield;
         else counts.deadLetters += 1;
@@ -158,12 +160,13 @@ class Search {
       const { queue, partition, partitionName } = traceOf(row.value);
       const events = eventPrefix(view.scope.tenant, partition);
       after = joined(events, Uint8Array.of(0xff));
+      const units = 64 + row.value.length / 16;
       if (partitionName === this.#name && this.#isWanted(queue)) {
         const { counts, inTraces } = this.#partOf(queue);
-        counts.traces += table.countOf(events);
+        counts.traces += (yield* measureRows(view, table, events)).count;
         inTraces.push(partition);
       }
-      if (view.spend(64 + row.value.length / 16)) yield;
+      if (view.spend(units)) yield;
     }
   }
 

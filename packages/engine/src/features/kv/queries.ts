@@ -2,6 +2,7 @@
 
 import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
+import { measureRows } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
@@ -14,7 +15,7 @@ import { kvUsageOf } from './usage.ts';
 
 const NAMESPACES_MAX = 10_000;
 
-/** Work of finding and counting one namespace. */
+/** Work of finding one namespace. */
 const NAMESPACE_UNITS = 128;
 
 /** Sorts after every key, since UTF-8 has no such byte. */
@@ -52,7 +53,8 @@ function* readPlainNamespaces(view: EngineView): Read<KvNamespaces> {
   for (const namespace of namespacesOf(view.state, tenant)) {
     if (isGranted(grants, namespace === LOCKS_NAMESPACE ? '' : namespace)) {
       if (namespaces.length === NAMESPACES_MAX) return { namespaces, truncated: true };
-      namespaces.push({ namespace, keys: table.countOf(tableKey(tenant, namespace, '')) });
+      const { count } = yield* measureRows(view, table, tableKey(tenant, namespace, ''));
+      namespaces.push({ namespace, keys: count });
     }
     if (view.spend(NAMESPACE_UNITS)) yield;
   }

@@ -1,6 +1,7 @@
 // Reads how full the state budget is, and who holds it.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { measureRows } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
@@ -24,6 +25,8 @@ const VISITED_MAX = 20_000;
 /** The work of visiting one tenant or holder. */
 const NAME_UNITS = 64;
 
+const HOLDER_KINDS = ['jobs', 'timers', 'kv'] as const;
+
 interface TenantUsage {
   readonly tenant: string;
   readonly usedBytes: number;
@@ -33,7 +36,7 @@ interface TenantUsage {
 
 interface HolderUsage {
   readonly tenant: string;
-  readonly kind: 'jobs' | 'timers' | 'kv';
+  readonly kind: (typeof HOLDER_KINDS)[number];
   /** A queue, or a KV namespace. */
   readonly name: string;
   readonly bytes: number;
@@ -94,18 +97,22 @@ export function* readBudgetHolders(
       compareTexts(`${a.tenant} ${a.kind} ${a.name}`, `${b.tenant} ${b.kind} ${b.name}`),
   );
   let truncated = false;
-  const searches = tenants.flatMap(({ tenant, kinds }) =>
-    (['jobs', 'timers', 'kv'] as const).map((kind) => ({ tenant, kind, bytes: kinds[kind] })),
-  );
-  for (const { tenant, kind, bytes } of searches) {
-    let [bytesLeft, namesLeft] = [bytes, VISITED_MAX];
-    for (const holder of holdersOf(state, tenant, kind)) {
-      if (bytesLeft < (largest.last?.bytes ?? 0)) break;
+  const searches = tenants.flatMap(({ tenant }) => HOLDER_KINDS.map((kind) => ({ tenant, kind })));
+  for (const { tenant, kind } of searches) {
+    let [totalBytes, seenBytes, namesLeft] = [0, 0, VISITED_MAX];
+    for (const name of holderNames(state, tenant, kind)) {
+      // The kind may grow between two slices.
+      totalBytes = Math.max(totalBytes, kindsOf(state, tenant)[kind]);
+      if (totalBytes - seenBytes < (largest.last?.bytes ?? 0)) break;
       truncated ||= namesLeft === 0;
       if (namesLeft-- === 0) break;
       // The size of a queue is an estimate, and that of its kind is exact.
-      largest.offer({ ...holder, bytes: Math.min(holder.bytes, bytes) });
-      bytesLeft -= holder.bytes;
+      const bytes =
+        kind === 'kv'
+          ? yield* namespaceBytes(view, tenant, name)
+          : Math.min(queueBytes({ state, tenant }, name)[kind], totalBytes);
+      largest.offer({ tenant, kind, name, bytes });
+      seenBytes += bytes;
       if (view.spend(NAME_UNITS)) yield;
     }
   }
@@ -132,19 +139,14 @@ function kindsOf(state: State, tenant: string) {
   return { ...named, other };
 }
 
-function* holdersOf(
-  state: State,
-  tenant: string,
-  kind: HolderUsage['kind'],
-): Generator<HolderUsage> {
-  if (kind === 'kv') {
-    // The sketch of the namespaces' sizes would report a small one as large as those it collides with.
-    const { table } = state.feature(KvState);
-    for (const name of namespacesOf(state, tenant))
-      yield { tenant, kind, name, bytes: table.bytesOf(tableKey(tenant, name, '')) };
-    return;
-  }
+function holderNames(state: State, tenant: string, kind: HolderUsage['kind']): Iterable<string> {
+  if (kind === 'kv') return namespacesOf(state, tenant);
   const usage = kind === 'jobs' ? state.feature(Jobs).lists.tenants : state.feature(Timers).usage;
-  for (const name of usage.get(tenant)?.queues.keys() ?? [])
-    yield { tenant, kind, name, bytes: queueBytes({ state, tenant }, name)[kind] };
+  return usage.get(tenant)?.queues.keys() ?? [];
+}
+
+/** The sketch of the namespaces' sizes would report a small one as large as those it collides with. */
+function* namespaceBytes(view: EngineView, tenant: string, name: string): Read<number> {
+  const { table } = view.state.feature(KvState);
+  return (yield* measureRows(view, table, tableKey(tenant, name, ''))).usedBytes;
 }

@@ -1,0 +1,51 @@
+// The reads of KV's sizes are exact, and let other requests run between their slices.
+
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { expect, test } from 'vitest';
+import { completed } from '../../state/view.ts';
+import { tableKey } from '../../tables/table-keys.ts';
+import { EngineDriver } from '../../testing.ts';
+import { readKvNamespaces } from '../kv/queries.ts';
+import { KvState } from '../kv/state.ts';
+import { readBudgetHolders } from './budget-queries.ts';
+
+/** Two such values do not fit in one page. */
+const PAGE_VALUE = 8200;
+
+test.each([1, 10])('both lists yield within 5,000 pages of %i namespaces', (count) => {
+  const { kv, view, put, holders } = start();
+  for (let i = 0; i < 5000; i += 1) put(`n${i % count}`, `${10_000 + i}`, PAGE_VALUE);
+  const [namespaces, budget] = [readKvNamespaces(view()), holders()];
+  for (const read of [namespaces, budget, namespaces, budget]) expect(read.next().done).toBe(false);
+  const each = (value: number) => Array.from({ length: count }, () => value);
+  expect(completed(namespaces).namespaces.map((it) => it.keys)).toEqual(each(5000 / count));
+  expect(completed(budget).holders.map((it) => it.bytes)).toEqual(each(kv.table.usedBytes / count));
+});
+
+test('a namespace that grows during the read keeps its size, and hides no later one', () => {
+  const { put, holders } = start();
+  for (let i = 100; i < 200; i += 1) put(`n${i}`, 'k', i === 199 ? 20_000 : 5);
+  const read = holders();
+  expect(read.next().done).toBe(false);
+  put('n180', 'k', 30_000);
+  const largest = completed(read).holders.slice(0, 2);
+  expect(largest.map((it) => it.name)).toEqual(['n180', 'n199']);
+  expect(largest).toEqual(completed(holders()).holders.slice(0, 2));
+});
+
+function start() {
+  const view = () => engine.view(0);
+  const engine = new EngineDriver().replica;
+  const kv = engine.state.feature(KvState);
+  let version = 0;
+  return {
+    kv,
+    view,
+    holders: () => readBudgetHolders(view(), 2 ** 29),
+    put: (namespace: string, name: string, size: number): void => {
+      version += 1;
+      const key = tableKey(DEFAULT_TENANT, namespace, name);
+      kv.put({ key, value: new Uint8Array(size), version, updatedUs: 1, expiresUs: Infinity });
+    },
+  };
+}
