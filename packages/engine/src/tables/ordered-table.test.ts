@@ -28,6 +28,13 @@ function measured(table: OrderedTable, prefix: Uint8Array, pagesMax: number, fro
 }
 
 describe('OrderedTable', () => {
+  it('counts by a Buffer without changing it', () => {
+    const table = new OrderedTable({ usedBytes: 0 });
+    for (const key of ['a1', 'a2', 'b1']) table.set(encodeUtf8(key), new Uint8Array(1));
+    const prefix = Buffer.from('a');
+    expect([table.countOf(prefix), text(prefix)]).toEqual([2, 'a']);
+  });
+
   it('counts the keys of a prefix that ends in the highest byte', () => {
     const table = new OrderedTable({ usedBytes: 0 });
     const keys = [[1], [1, 255], [1, 255, 255], [2], [255], [255, 255], [255, 255, 0]];

@@ -54,9 +54,11 @@ function buildKey(
 
 /** The bounds of the keys that start with `prefix`, in new memory. `toExclusive` is empty if no byte is below 0xff. */
 export function prefixRange(prefix: Uint8Array): { from: Uint8Array; toExclusive: Uint8Array } {
-  const toExclusive = prefix.slice(0, prefix.findLastIndex((byte) => byte < 0xff) + 1);
+  // The `slice` of a Buffer would be a view.
+  const from = new Uint8Array(prefix);
+  const toExclusive = from.slice(0, from.findLastIndex((byte) => byte < 0xff) + 1);
   toExclusive[toExclusive.length - 1]! += 1;
-  return { from: prefix.slice(), toExclusive };
+  return { from, toExclusive };
 }
 
 /** The tenant and the `partCount` parts of a key whose parts are text. */

@@ -33,6 +33,17 @@ test('a namespace that grows during the read keeps its size, and hides no later 
   expect(largest).toEqual(completed(holders()).holders.slice(0, 2));
 });
 
+test('bytes that move to a later namespace during the read hide no other holder', () => {
+  const { put, holders } = start();
+  const sizes: Record<number, number> = { 100: 30_000, 199: 20_000 };
+  for (let i = 100; i < 200; i += 1) put(`n${i}`, 'k', sizes[i] ?? 5);
+  const read = holders();
+  expect(read.next().done).toBe(false);
+  put('n100', 'k', 5);
+  put('n180', 'k', 30_000);
+  expect(completed(read).holders.map((it) => it.name)).toContain('n199');
+});
+
 function start() {
   const view = () => engine.view(0);
   const engine = new EngineDriver().replica;

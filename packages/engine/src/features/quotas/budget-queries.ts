@@ -99,11 +99,11 @@ export function* readBudgetHolders(
   let truncated = false;
   const searches = tenants.flatMap(({ tenant }) => HOLDER_KINDS.map((kind) => ({ tenant, kind })));
   for (const { tenant, kind } of searches) {
-    let [totalBytes, seenBytes, namesLeft] = [0, 0, VISITED_MAX];
+    let namesLeft = VISITED_MAX;
     for (const name of holderNames(state, tenant, kind)) {
-      // The kind may grow between two slices.
-      totalBytes = Math.max(totalBytes, kindsOf(state, tenant)[kind]);
-      if (totalBytes - seenBytes < (largest.last?.bytes ?? 0)) break;
+      // Bytes may move between holders during the read, so those seen so far say nothing about the rest.
+      const totalBytes = kindsOf(state, tenant)[kind];
+      if (totalBytes < (largest.last?.bytes ?? 0)) break;
       truncated ||= namesLeft === 0;
       if (namesLeft-- === 0) break;
       // The size of a queue is an estimate, and that of its kind is exact.
@@ -112,7 +112,6 @@ export function* readBudgetHolders(
           ? yield* namespaceBytes(view, tenant, name)
           : Math.min(queueBytes({ state, tenant }, name)[kind], totalBytes);
       largest.offer({ tenant, kind, name, bytes });
-      seenBytes += bytes;
       if (view.spend(NAME_UNITS)) yield;
     }
   }
