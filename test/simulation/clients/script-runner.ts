@@ -13,8 +13,6 @@ import { ClientPort } from './port.ts';
 /** The pause after a lost response. */
 const PAUSE_US = 20_000;
 
-const NEVER = new AbortController().signal;
-
 /** The host of one workload's scripts. */
 export class ScriptRunner implements Host {
   readonly ledger: Ledger;
@@ -90,6 +88,6 @@ function send(broker: NodeBroker, request: Request, deadlineUs: number): Promise
   if ('read' in request) return broker.read(request.read, { from: request.from, deadlineUs });
   const { command } = request;
   return command.kind === 'pop'
-    ? broker.pop(command, { deadlineUs, wait: false, signal: NEVER })
+    ? broker.pop(command, { deadlineUs, wait: false, signal: new AbortController().signal })
     : broker.submit(command, { deadlineUs });
 }

@@ -63,7 +63,7 @@ export interface CancelSignal {
 export interface PopOptions extends RequestOptions {
   /** Whether an empty pop parks until something becomes claimable or the deadline passes. */
   readonly wait: boolean;
-  /** Aborts when the client is gone; messages that the pop has just claimed are then released. */
+  /** Aborts when the client is gone; messages that the pop has just claimed are then released. One per pop: its listener stays. */
   readonly signal: CancelSignal;
 }
 
