@@ -149,7 +149,8 @@ it(
   'a standby takes over from a source with features in use @slow',
   { timeout: 3_600_000 },
   async () => {
-    const total = await runSeeds([2, 3, 5, 7, ...range(RANGES.sites)], 'sites');
+    // In seed 20,334, one operator lifts the fence that the other has just raised.
+    const total = await runSeeds([2, 3, 5, 7, 20_334, ...range(RANGES.sites)], 'sites');
     const expected = [
       'siteSwitched',
       'sitePromoted',

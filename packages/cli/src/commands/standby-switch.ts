@@ -64,7 +64,7 @@ async function handOver(parts: SwitchParts): Promise<NonNullable<LinkStatus['fen
   const { cluster } = parts.source;
   let successors: string[];
   try {
-    const { index } = (await cluster.fence()).fence!;
+    const { index } = (await cluster.fence()).fence ?? throwLifted();
     const links = await untilCopied(
       parts,
       index,
@@ -79,7 +79,13 @@ async function handOver(parts: SwitchParts): Promise<NonNullable<LinkStatus['fen
     );
     throw new CliError(`${error.message}. ${state}`, EXIT.BROKER);
   }
-  return (await cluster.fence({ successors })).fence!;
+  const { fence } = await cluster.fence({ successors });
+  return fence ?? throwLifted(': check both sites, then repeat this command');
+}
+
+/** A response shows the source's current state, which another operator may have changed since the request took effect. */
+function throwLifted(advice = ''): never {
+  throw new CliError(`another command has lifted the fence${advice}`, EXIT.BROKER);
 }
 
 /** Resolves with the status of every node that responds, once a majority has the entry. */
