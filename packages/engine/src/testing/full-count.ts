@@ -15,6 +15,7 @@ import { readGroups } from '../inspect/listings/groups.ts';
 import { readQueueDepth } from '../inspect/listings/queue-depth.ts';
 import { UNREAD_VISITS_MAX, expectsNoWorker } from '../inspect/totals/backlog.ts';
 import { ageSeconds, findMostStuck } from '../inspect/totals/lag.ts';
+import { mayHaveParents } from '../inspect/totals/parents.ts';
 import { readTotals } from '../inspect/totals/queries.ts';
 import type { GroupTotals, QueueTotals } from '../inspect/totals/queries.ts';
 import { seedOfGroup } from '../messaging/groups/create.ts';
@@ -205,7 +206,8 @@ function checkParents(
   for (const { number, oldestUs: us } of counted) {
     const row = partitions.numbers.get(number);
     const cursorRow = cursors.find(row, group.number);
-    if (us === Infinity || cursors.backoffUntilUs(cursorRow) === SUSPENDED_US) continue;
+    const isSuspended = cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
+    if (us === Infinity || (isSuspended && !isLastResuming(view, group, number))) continue;
     const isParent = (offset: number): boolean => {
       const handout = handouts.find(cursorRow, offset);
       return handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US;
@@ -225,6 +227,13 @@ function checkParents(
     { seconds: ageSeconds(view, oldestUs) },
     `lag without parents of ${group.name} in ${group.queue.name}`,
   );
+}
+
+/** No parent waits any more, and the background work that frees this partition's cursor is due. */
+function isLastResuming(view: EngineView, group: GroupState, partition: number): boolean {
+  const { tenant, number } = group.queue;
+  const prefix = sideKey(tenant, SIDE.RESUME, number, partition);
+  return !mayHaveParents(view, group) && view.state.feature(Jobs).side.countOf(prefix) > 0;
 }
 
 function checkStuck(view: EngineView, group: GroupState, counted: readonly Counted[]): void {
