@@ -35,3 +35,8 @@ test('claims with hand-outs keep them', () => {
   const mixed = { ...value, claims: [...claims, { ...claims[0], handouts }] };
   expect(decodeResponse(encodeResponse({ index: 7, value: mixed }, 3), 3).value).toEqual(mixed);
 });
+
+test.each([{ jobs: [3, 5] }, { jobs: [3, 5], steps: [4, 2] }])('a claim keeps %o', (marks) => {
+  const mixed = { ...value, claims: [...claims, { ...claims[0], ...marks }] };
+  expect(decodeResponse(encodeResponse({ index: 7, value: mixed }, 7), 7).value).toEqual(mixed);
+});
