@@ -31,6 +31,19 @@ describe('members', () => {
     expect(await cluster.drain(third)).toEqual([]);
   });
 
+  test('include a learner, which owns nothing and forwards everything', async () => {
+    const cluster = await Cluster.start();
+    const { members } = cluster;
+    const { start } = await members.add(4, [1, 2, 3, 4], { isJoining: true });
+    const change = { kind: 'addLearner', id: 4, address: 'node-4:7400/node-4:6632' };
+    await members.finish(members.leader.admin.change(change, members.time.monotonicUs() + 5e6));
+    await members.finish(start, 3_000_000);
+    const learner = members.member(4);
+    await cluster.pushAll(learner);
+    expect(learner.ephemeral.queues.local.store.messageCount).toBe(0);
+    expect(partitionsOf(await cluster.drain(learner))).toEqual(ALL);
+  });
+
   test('store a push once when it is repeated through each of them', async () => {
     const cluster = await Cluster.start();
     const requestId = { words: [1, 2, 3, 4], isClientKey: true } as const;

@@ -99,7 +99,8 @@ export class ViewPublisher {
     this.#members = members;
     const view = { term, version: this.#version, members, holdings, missing, leaving };
     ownership.learn(view, this.#quorumUs());
-    for (const id of voters) if (id !== self) void this.#sendView(id);
+    // A learner owns nothing, and needs the view to forward requests.
+    for (const { id } of membership.members) if (id !== self) void this.#sendView(id);
     // A removed member that still holds messages needs the view to hand them over.
     for (const [id, holding] of present) {
       if (holding !== '' && id !== self && !voters.includes(id)) void this.#sendView(id);
