@@ -2,15 +2,19 @@
 // using queue names of their own.
 
 import { afterAll, beforeAll, onTestFailed, beforeEach } from 'vitest';
+import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
+import type { MemberProcess } from '../e2e/cluster/harness/member-process.ts';
+import { JOIN, MembershipRoutes } from '../e2e/cluster/harness/membership.ts';
 import { BrokerProcess } from './broker-process.ts';
 import type { BrokerOptions } from './broker-process.ts';
 import type { HttpClient } from './http-client.ts';
 
 const LOG_TAIL_CHARACTERS = 4000;
+const JOIN_DEADLINE_MS = 60_000;
 
 /** What tests of a file share. */
-export interface SharedBroker {
-  readonly process: BrokerProcess;
+export interface SharedBroker<Process = BrokerProcess> {
+  readonly process: Process;
   readonly client: HttpClient;
   /** A queue name that no other test of the file uses; `word` makes it readable. */
   queueName(word?: string): string;
@@ -19,22 +23,44 @@ export interface SharedBroker {
 /** Call at the top of a test file or a describe block. A failed test prints the broker's last log. */
 export function useBroker(options: BrokerOptions = {}): SharedBroker {
   let broker: BrokerProcess | undefined;
+  afterAll(() => broker?.dispose());
+  return share(async () => (broker = await BrokerProcess.launch(options)));
+}
+
+/**
+ * As {@link useBroker}, for a member with worker threads that forwards to a leader. It does not vote, so a
+ * saturated machine causes no election.
+ */
+export function useFollower(): SharedBroker<MemberProcess> {
+  let cluster: MemberCluster | undefined;
+  afterAll(() => cluster?.dispose());
+  return share(async () => {
+    cluster = await MemberCluster.found({ size: 1, hasSpare: true });
+    const { process: follower, place } = cluster.spare!;
+    await follower.start({ ...JOIN, QUEEN_HTTP_WORKERS: '2' });
+    await new MembershipRoutes(cluster.member(1).client, JOIN_DEADLINE_MS).addLearner(place);
+    await follower.healthy();
+    return follower;
+  });
+}
+
+function share<Process extends BrokerProcess | MemberProcess>(
+  launch: () => Promise<Process>,
+): SharedBroker<Process> {
+  let broker: Process | undefined;
   let queueCount = 0;
-  const running = (): BrokerProcess => {
+  const running = (): Process => {
     if (broker === undefined) throw new Error('the broker runs only while tests run');
     return broker;
   };
   beforeAll(async () => {
-    broker = await BrokerProcess.launch(options);
+    broker = await launch();
   });
   beforeEach(() => {
     onTestFailed(() => {
       const tail = running().log.slice(-LOG_TAIL_CHARACTERS);
       process.stderr.write(`\nlast log of the broker:\n${tail}\n`);
     });
-  });
-  afterAll(async () => {
-    await broker?.dispose();
   });
   return {
     get process() {

@@ -8,3 +8,4 @@ export { CASES, createOwnedData } from './testing/isolation-cases.ts';
 export type { OwnerIds } from './testing/isolation-cases.ts';
 export { JWT_ENV, sign } from './testing/tokens.ts';
 export { LARGEST_READS } from './testing/largest-reads.ts';
+export { createTestFollower } from './testing/test-follower.ts';

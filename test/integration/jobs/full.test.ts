@@ -1,8 +1,9 @@
 // Jobs while the state budget, a share or a quota is full, or the tenant is suspended.
 
+import { createTestBroker } from '@queen-ts/server/test-broker';
 import { describe, expect, test, vi } from 'vitest';
 import { signedToken } from '../../support/signed-token.ts';
-import { callsOf, start } from './over-http.ts';
+import { callsOf, startOn } from './over-http.ts';
 
 const BUDGET = 1024 * 1024;
 const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
@@ -23,7 +24,8 @@ async function small(tenant?: string, mode = 'ordered', more = {}) {
     QUEEN_STATE_MAX_BYTES: BUDGET,
   };
   const token = tokenOf({ tenant });
-  const node = await start({}, mode, env, bearer(token));
+  // A follower would make the thousands of requests that fill the budget several times slower.
+  const node = await startOn(createTestBroker, { mode, env, headers: bearer(token) });
   const queen = node.broker.connect({ bearerToken: token });
   const operator = callsOf(node.fetch, bearer(tokenOf({})));
   const producer = async () => {

@@ -1,11 +1,11 @@
 // A list by a partition and a state does bounded work for each request, however the two filters interleave.
 
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { callsOf } from './over-http.ts';
 
 test('a long search ends its page early, and the SDK goes on through empty pages', async () => {
-  const broker = await createTestBroker();
+  const broker = await createTestFollower();
   onTestFinished(() => broker.close());
   const { get, submit } = callsOf((path, init) => broker.fetch(path, init));
   // Only the oldest job of "a" completes, but all those of "b" between the others do.

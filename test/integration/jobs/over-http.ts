@@ -1,6 +1,6 @@
-// Jobs over plain HTTP, on a test broker with the queue `q` and its group `g`.
+// Jobs over plain HTTP, through a follower with the queue `q` and its group `g`.
 
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { onTestFinished } from 'vitest';
 
 export const GROUP = '/consumer-groups/g/queues/q';
@@ -41,8 +41,12 @@ export function ackOf({ transactionId, partitionId, leaseId, consumerGroup }, mo
   return { transactionId, partitionId, leaseId, consumerGroup, ...more };
 }
 
-export async function start(options = {}, mode = 'ordered', env = {}, headers = {}) {
-  const broker = await createTestBroker({ env: { QUEEN_STRICT: true, ...env } });
+export function start(options = {}, mode = 'ordered', env = {}, headers = {}) {
+  return startOn(createTestFollower, { options, mode, env, headers });
+}
+
+export async function startOn(createBroker, { options = {}, mode, env, headers = {} }) {
+  const broker = await createBroker({ env: { QUEEN_STRICT: true, ...env } });
   onTestFinished(() => broker.close());
   const fetch = (path, init) => broker.fetch(path, init);
   const calls = callsOf(fetch, headers);

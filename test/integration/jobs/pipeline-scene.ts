@@ -1,7 +1,8 @@
 // Steps and children over plain HTTP. The parents are in the queue `q`, and the children in `c`.
 
+import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, vi } from 'vitest';
-import { start } from './over-http.ts';
+import { startOn } from './over-http.ts';
 
 export const child = (id: string, more = {}) => ({
   id,
@@ -13,8 +14,8 @@ export const child = (id: string, more = {}) => ({
 export const idsOf = (messages) =>
   messages.map((it) => `${it.jobId ?? it.data}${it.jobStep ?? ''}`).join(' ');
 
-export async function scene(mode, options = {}, env = {}) {
-  const s = await start(options, mode, env);
+export async function scene(mode, options = {}, env = {}, createBroker = createTestFollower) {
+  const s = await startOn(createBroker, { options, mode, env });
   const step = (message, children, more = {}) =>
     s.post(`/jobs/${message.jobId}/children`, { leaseId: message.leaseId, children, ...more });
   const until = (ids: string, states: string) =>

@@ -1,6 +1,7 @@
 // A backlog of parents that has filled the state budget or a quota is worked off.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { createTestBroker } from '@queen-ts/server/test-broker';
 import { expect, it } from 'vitest';
 import { ackOf } from './over-http.ts';
 import { scene } from './pipeline-scene.ts';
@@ -36,6 +37,8 @@ it.each([
     'ordered',
     quota ? { keepFinishedJobs: 1 } : {},
     quota ? {} : { QUEEN_STATE_MAX_BYTES: 120_000 },
+    // A follower would make these thousands of requests several times slower.
+    createTestBroker,
   );
   if (quota) await s.post('/resources/quota', { tenant: DEFAULT_TENANT, ...quota });
   let left = await fill(s);

@@ -4,7 +4,7 @@ import { Queen } from '@queen-ts/client';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { startBroker } from '@queen-ts/server/embed';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { JWT_ENV, sign } from '@queen-ts/server/testing';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -61,7 +61,7 @@ test.each([1, 3, CLUSTER_VERSION_MAX])('the list follows cluster version %i', as
 });
 
 test('every kind of caller reads the list, and writes by it', async () => {
-  const broker = await createTestBroker({ env: JWT_ENV });
+  const broker = await createTestFollower({ env: JWT_ENV });
   onTestFinished(() => broker.close());
   const admin = broker.connect({ bearerToken: await sign({ role: 'admin' }) });
   const grants = [{ queue: 'q', partition: '*', ops: ['produce' as const] }];

@@ -2,7 +2,7 @@
 
 import { Queen } from '@queen-ts/client';
 import type { QueenOptions } from '@queen-ts/client';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { refusal } from './fixture.ts';
 
@@ -34,7 +34,7 @@ const DENIALS = {
 
 /** A client on the broker's manual clock. While `proxy.fault` is set, it responds to every request. */
 async function behindProxy(options: QueenOptions = {}) {
-  const broker = await createTestBroker();
+  const broker = await createTestFollower();
   const { clock } = broker;
   const proxy = {
     fault: undefined as (() => Response | undefined) | undefined,

@@ -1,10 +1,10 @@
-// What the SDK's tests share: a real broker, clients that close after each test, a fetch that
+// What the SDK's tests share: a real follower, clients that close after each test, a fetch that
 // records requests and injects faults, and a manual clock for the SDK's own timers.
 
 import { Queen } from '@queen-ts/client';
 import type { Fetch, QueenOptions, StandardSchema, Timers } from '@queen-ts/client';
 import { onTestFinished } from 'vitest';
-import { useBroker } from '../../support/use-broker.ts';
+import { useFollower } from '../../support/use-broker.ts';
 
 /** A request as the SDK sent it. */
 export interface Sent {
@@ -21,7 +21,7 @@ export type Intercept = (
 
 /** Call at the top of a test file. */
 export function useSdk() {
-  const broker = useBroker();
+  const broker = useFollower();
   const connect = (options: QueenOptions = {}): Queen => {
     const url = broker.process.url;
     const queen = new Queen({ url, handleSignals: false, retryDelayMillis: 1, ...options });

@@ -1,6 +1,6 @@
 // Jobs under grants, quotas and encryption.
 
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { signedToken } from '../../support/signed-token.ts';
 
@@ -10,7 +10,9 @@ const GRANTS = ['q'];
 /** A broker with authentication. `connect` gives a client of the tenant `acme`. */
 async function secured() {
   const jwt = { JWT_ENABLED: true, JWT_SECRET, JWT_TENANT_CLAIM: 'tenant' };
-  const broker = await createTestBroker({ env: { ...jwt, QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) } });
+  const broker = await createTestFollower({
+    env: { ...jwt, QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) },
+  });
   onTestFinished(() => broker.close());
   const errors: string[] = [];
   const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) };

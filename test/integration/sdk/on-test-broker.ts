@@ -1,12 +1,12 @@
 // What the SDK's tests on the test broker share: a client whose error log is recorded, and a filled queue.
 
 import { Queen } from '@queen-ts/client';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { onTestFinished } from 'vitest';
 
 /** A broker that closes after the test. The queue `q` has `config` and the payloads 0 to `count` - 1. */
-export async function scene(count = 0, config = {}) {
-  const broker = await createTestBroker();
+export async function scene(count = 0, config = {}, createBroker = createTestFollower) {
+  const broker = await createBroker();
   onTestFinished(() => broker.close());
   const errors: string[] = [];
   const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) };

@@ -1,13 +1,13 @@
 // A worker's acks while the broker is unreachable for longer than one request is retried.
 
 import { Queen } from '@queen-ts/client';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { numbered, refusal } from './fixture.ts';
 
 /** Starts a worker on a batch of three messages. Its acks fail until `outage.isOver`. */
 async function workerInOutage(headers: Record<string, string> = {}) {
-  const broker = await createTestBroker();
+  const broker = await createTestFollower();
   const outage = { isOver: false, attemptTimes: [] as number[], keys: new Set<unknown>() };
   const queen = new Queen({
     url: 'http://broker.invalid',

@@ -43,6 +43,22 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
     expect(s.lost).not.toHaveBeenCalled();
   });
 
+  it('runs each step once when one pop takes many parents', async () => {
+    const steps = vi.fn(({ partition }, { step, results, waitFor }) =>
+      step === 0 ? waitFor(pages(partition, 2)) : results,
+    );
+    const { queen, queue } = await start(mode);
+    const jobs = await Promise.all(times(8, (n) => queue().submit(n, { partition: `p${n}` })));
+    void queen
+      .queue('pages')
+      .each()
+      .concurrency(4)
+      .consume(({ data }) => data * 2);
+    void queue().each().partitions(8).batch(8).concurrency(8).consume(steps);
+    expect(await Promise.all(jobs.map((it) => it.result()))).toEqual(times(8, () => [0, 2]));
+    expect(steps).toHaveBeenCalledTimes(16);
+  });
+
   it('stores its children once when the response is lost', async () => {
     let lossCount = 1;
     const lossy = (parts) =>

@@ -2,6 +2,7 @@
 
 import { RetryLaterError } from '@queen-ts/client';
 import type { QueueBuilder } from '@queen-ts/client';
+import { createTestBroker } from '@queen-ts/server/test-broker';
 import { expect, test } from 'vitest';
 import { startCli } from '../cli/fixture.ts';
 import { COUNTED, refusal } from './fixture.ts';
@@ -9,7 +10,8 @@ import { intercepted, scene } from './on-test-broker.ts';
 import type { Intercept } from './on-test-broker.ts';
 
 async function start() {
-  const parts = await scene();
+  // One node, because a node lists only the replies that it holds.
+  const parts = await scene(0, {}, createTestBroker);
   const { queen } = parts;
   const through = (intercept: Intercept) => intercepted(parts, intercept).queue('q').group('g');
   /** Resolves with the result or the error. */

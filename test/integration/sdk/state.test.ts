@@ -2,7 +2,8 @@
 
 import { Queen } from '@queen-ts/client';
 import { createTestBroker } from '@queen-ts/server/test-broker';
-import type { TestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
+import type { TestBroker } from '@queen-ts/server/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 const FOREVER = { forever: true };
@@ -11,13 +12,16 @@ const QUIET = { info() {}, warn() {}, error() {} };
 let broker: TestBroker;
 let queen: Queen;
 beforeEach(async () => {
-  broker = await createTestBroker({ now: Date.UTC(2031, 0, 1) });
+  broker = await createTestFollower({ now: Date.UTC(2031, 0, 1) });
   queen = broker.client;
 });
 afterEach(() => broker.close());
 
 describe('kv', () => {
   it('expires rows by the clock of the test broker, and removes them', async () => {
+    // Only a leader counts the rows that expire.
+    await using broker = await createTestBroker({ now: Date.UTC(2031, 0, 1) });
+    const queen = broker.client;
     const until = new Date(broker.clock.now() + 7_199_500);
     await queen.kv.put('n', 'a/b c', { x: 1 }, { ttl: '1h' });
     await queen.kv.put('n', '..', 2, { until });

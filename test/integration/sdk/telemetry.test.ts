@@ -6,7 +6,7 @@ import {
   NodeTracerProvider,
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-node';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 const { context, propagation, SpanKind, SpanStatusCode, trace } = openTelemetry;
@@ -17,7 +17,7 @@ beforeAll(() => provider.register());
 afterAll(() => [trace, context, propagation].forEach((api) => api.disable()));
 
 async function traced() {
-  const broker = await createTestBroker();
+  const broker = await createTestFollower();
   onTestFinished(() => broker.close());
   exporter.reset();
   return { ...broker, queen: broker.connect({ openTelemetry }) };

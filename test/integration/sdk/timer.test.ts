@@ -1,11 +1,11 @@
 // The SDK's timers, on a test broker whose clock drives them.
 
 import { Queen } from '@queen-ts/client';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 
 test('a timer is scheduled, shown, and reaches a waiting worker when its delay is over', async () => {
-  await using broker = await createTestBroker();
+  await using broker = await createTestFollower();
   const { client, clock } = broker;
   const timers = () => client.timer('reminders');
   const data = { text: 'é😀'.repeat(5000) };
@@ -40,7 +40,7 @@ test('a timer is scheduled, shown, and reaches a waiting worker when its delay i
 });
 
 test('a transaction acks, schedules and cancels in one step', async () => {
-  await using broker = await createTestBroker();
+  await using broker = await createTestFollower();
   const { client, clock } = broker;
   await client.timer('q').key('timeout').delay('1s').payload('timeout').schedule();
   await client.queue('q').push({ data: 'paid' });
@@ -66,7 +66,7 @@ test('a transaction acks, schedules and cancels in one step', async () => {
 });
 
 test('mistakes are named', async () => {
-  await using broker = await createTestBroker();
+  await using broker = await createTestFollower();
   const timer = () => broker.client.timer('q');
   for (const delay of [5000, '5', '', '5 minutes', '-1s']) {
     expect(() => timer().delay(delay as string)).toThrow('with a unit');
@@ -81,14 +81,14 @@ test('mistakes are named', async () => {
 });
 
 test('a timer whose key no URL can hold is cancelled', async () => {
-  await using broker = await createTestBroker();
+  await using broker = await createTestFollower();
   const timer = broker.client.timer('q').key('..');
   await timer.delay('1s').payload(1).schedule();
   expect((await timer.cancel()).status).toBe('cancelled');
 });
 
 test('the retry of a schedule does not revive a cancelled timer, also on a busy queue', async () => {
-  await using broker = await createTestBroker();
+  await using broker = await createTestFollower();
   const timer = (client) => client.timer('q').key('k');
   const cancels = [];
   const queen = new Queen({

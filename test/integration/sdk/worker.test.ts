@@ -1,7 +1,7 @@
 // Workers against a real broker: order, isolation of partitions, acks, leases, shutdown, pop mode.
 
 import type { ConsumedMessage, Queen, QueenError } from '@queen-ts/client';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { COUNTED, ManualTimers, numbered, refusal, useSdk } from './fixture.ts';
@@ -380,7 +380,7 @@ describe('pop mode', () => {
 
 describe('on the test broker', () => {
   test('a lease outlives its length while the clock advances, and ends when renewal is off', async () => {
-    await using broker = await createTestBroker();
+    await using broker = await createTestFollower();
     const aborted: boolean[] = [];
     for (const isRenewed of [true, false]) {
       const queue = broker.client.queue(`q-${isRenewed}`);
@@ -400,7 +400,7 @@ describe('on the test broker', () => {
   });
 
   test('pop mode: at maxInvisibleMs the signal aborts, and not before', async () => {
-    await using broker = await createTestBroker();
+    await using broker = await createTestFollower();
     const queue = broker.client.queue('q').group('g');
     await queue.push({ data: 1 });
     await queue.setMode('pop', { invisibleMs: 30_000, maxInvisibleMs: 100_000 });
@@ -418,7 +418,7 @@ describe('on the test broker', () => {
   });
 
   test('a renewal that is capped for one message does not cost another its lease', async () => {
-    await using broker = await createTestBroker();
+    await using broker = await createTestFollower();
     const [short, long] = ['short', 'long'].map((name) =>
       broker.client.queue(`jobs.${name}`).group('g'),
     );

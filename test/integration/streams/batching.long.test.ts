@@ -5,7 +5,7 @@ import { caseCount } from '@queen-ts/base/testing';
 import { Stream } from '@queen-ts/client';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 
 const START_MS = Date.parse('2030-01-07T00:00:00Z');
 const YEAR_MS = 365 * 86_400_000;
@@ -98,7 +98,7 @@ test.each(KINDS)(
   '$method does not depend on batching',
   async (kind) => {
     const env = { QUEEN_MAX_BODY_BYTES: '4096' };
-    await using broker = await createTestBroker({ now: START_MS, env });
+    await using broker = await createTestFollower({ now: START_MS, env });
     const { client: queen, clock } = broker;
     let caseNumber = 0;
     const property = fc.asyncProperty(CASE, async (given) => {

@@ -2,7 +2,7 @@
 
 import { JsonText, Stream } from '@queen-ts/client';
 import { expect, onTestFinished, vi } from 'vitest';
-import { createTestBroker } from '@queen-ts/server/test-broker';
+import { createTestFollower } from '@queen-ts/server/testing';
 
 /** A Monday. */
 export const START_MS = Date.parse('2030-01-07T00:00:00Z');
@@ -10,7 +10,7 @@ export const eventTime = ({ data }) => (data.at === undefined ? null : START_MS 
 export const eventually = (check) => vi.waitFor(check, { timeout: 20_000, interval: 2 });
 
 export async function setUp(env = {}) {
-  const broker = await createTestBroker({ now: new Date(START_MS), env });
+  const broker = await createTestFollower({ now: new Date(START_MS), env });
   onTestFinished(() => broker.close());
   const queen = broker.client;
   await queen.queue('in').config({ leaseTime: 10 }).create();

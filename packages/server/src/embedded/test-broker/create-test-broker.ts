@@ -74,7 +74,15 @@ export interface TestBroker extends AsyncDisposable {
  * const [job] = await jobs.pop();
  * ```
  */
-export async function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+  return createOn(startMemoryNode, options);
+}
+
+/** As {@link createTestBroker}, with the node that `startNode` gives. */
+export async function createOn(
+  startNode: typeof startMemoryNode,
+  options: TestBrokerOptions,
+): Promise<TestBroker> {
   checkCall('createTestBroker', options, OPTION_NAMES);
   const startMs = readStartMs(options.now);
   const environment = { LOG_LEVEL: 'warn', ...environmentOf(options.env) };
@@ -92,7 +100,7 @@ export async function createTestBroker(options: TestBrokerOptions = {}): Promise
   const paths = [options.config ?? []]
     .flat()
     .map((it) => (typeof it === 'string' ? it : fileURLToPath(it)));
-  const broker = assemble(await startMemoryNode(config, { startMs, log }));
+  const broker = assemble(await startNode(config, { startMs, log }));
   try {
     if (paths.length > 0)
       await (await import('@queen-ts/cli/internal')).applyFiles(broker.client, paths);

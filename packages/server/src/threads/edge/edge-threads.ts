@@ -224,11 +224,16 @@ export class EdgeThreads {
   }
 
   #publish(edge: Edge): void {
-    const { hashKey, receiptKeys, calendar } = edge.broker;
-    const facts = { hashKey, receiptKeys, clockSteps: calendar.steps, ...roleOf(edge) };
+    const facts = factsOf(edge);
     this.#serving = { edge, facts };
     for (const link of this.#links) link.serve(edge, facts);
   }
+}
+
+/** What the workers of this edge must know now. */
+export function factsOf(edge: Edge): ClusterFacts {
+  const { hashKey, receiptKeys, calendar } = edge.broker;
+  return { hashKey, receiptKeys, clockSteps: calendar.steps, ...roleOf(edge) };
 }
 
 function roleOf({ admin }: Edge): Pick<ClusterFacts, 'clusterVersion' | 'isFollower'> {

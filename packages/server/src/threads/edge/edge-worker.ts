@@ -12,6 +12,7 @@ import type { HotEdge } from '../../edge.ts';
 import type { Sides } from '../../http/sockets/detach.ts';
 import { HttpServer } from '../../http/sockets/http-server.ts';
 import { bufferCollector } from '../../system/dead-buffers.ts';
+import { SYSTEM_CLOCK } from '../../system/system.ts';
 import { tuneHttpThread } from '../../system/tune-runtime.ts';
 import { addBallast } from '../ballast.ts';
 import { Channel } from '../channel.ts';
@@ -102,7 +103,7 @@ async function listen({ host, port }: { host: string; port: number }): Promise<v
 }
 
 function serve(facts: ClusterFacts): void {
-  const broker = new RemoteBroker(core, facts, rings.calls);
+  const broker = new RemoteBroker(core, facts, rings.calls, SYSTEM_CLOCK);
   const edge = createWorkerEdge({ broker, config, log, crash, onInternalError, sharedLimits });
   const passOn = (request: ReceivedRequest): Response | Promise<Response> =>
     passAsCaller(edge, request, pass);

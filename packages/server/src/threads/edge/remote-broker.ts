@@ -1,6 +1,7 @@
 // The broker of a worker: every call goes to the core thread.
 
 import { assert } from '@queen-ts/base';
+import type { Clock } from '@queen-ts/base';
 import type { SharedRing } from '@queen-ts/base/internal';
 import type { PopOptions, RequestOptions, WriteCommand } from '@queen-ts/cluster';
 import { mintRequestId, shareCall } from '@queen-ts/cluster/internal';
@@ -22,7 +23,7 @@ import {
   withItemResults,
 } from '@queen-ts/protocol/internal';
 import type { HotBroker } from '../../edge.ts';
-import { SYSTEM_CLOCK, SystemRng } from '../../system/system.ts';
+import { SystemRng } from '../../system/system.ts';
 import type { Sender } from '../channel.ts';
 import { ClaimedPayloads } from './claimed-payloads.ts';
 import type { BrokerCall, BrokerReply, ClusterFacts } from './messages.ts';
@@ -35,6 +36,8 @@ const NO_PAYLOADS = new ClaimedPayloads();
 export class RemoteBroker implements HotBroker {
   /** As the core thread sent them last. */
   facts: ClusterFacts;
+  /** The clock of the deadlines. */
+  readonly clock: Clock;
   readonly watches: WatchSource = {
     onChange: () => {},
     count: (key, change) => this.#core.send({ kind: 'countWatcher', key, change }),
@@ -53,7 +56,8 @@ export class RemoteBroker implements HotBroker {
   #lastId = 0;
   #keyTable: KeyTable = { keys: [], blocks: [] };
 
-  constructor(core: Sender<BrokerCall>, facts: ClusterFacts, calls: SharedRing) {
+  constructor(core: Sender<BrokerCall>, facts: ClusterFacts, calls: SharedRing, clock: Clock) {
+    this.clock = clock;
     this.#calls = calls;
     this.#core = core;
     this.facts = facts;
@@ -82,7 +86,7 @@ export class RemoteBroker implements HotBroker {
   async pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
     const { requestId, signal, wait } = options;
     const id = ++this.#lastId;
-    const timeoutUs = timeUntil(options.deadlineUs);
+    const timeoutUs = this.#timeUntil(options.deadlineUs);
     this.#core.send({ kind: 'pop', id, timeoutUs, requestId, command, wait }, wait);
     // A claim may cross the cancellation. It then arrives as usual, and the route releases it.
     const cancel = (): void => this.#core.send({ kind: 'cancel', id });
@@ -102,7 +106,7 @@ export class RemoteBroker implements HotBroker {
   /** The keys that the leader has now. */
   readReceiptKeys(deadlineUs: number): Promise<readonly ReceiptKey[]> {
     const id = ++this.#lastId;
-    this.#core.send({ kind: 'readReceiptKeys', id, timeoutUs: timeUntil(deadlineUs) });
+    this.#core.send({ kind: 'readReceiptKeys', id, timeoutUs: this.#timeUntil(deadlineUs) });
     return this.#replyTo(id);
   }
 
@@ -159,7 +163,7 @@ export class RemoteBroker implements HotBroker {
     const shared = shareCall(command, requestId, this.#calls);
     if (shared === undefined) return this.#send(command, options);
     const id = ++this.#lastId;
-    const timeoutUs = timeUntil(options.deadlineUs);
+    const timeoutUs = this.#timeUntil(options.deadlineUs);
     this.#core.send({ kind: 'submit', id, timeoutUs, requestId, ...shared });
     this.#calls.release(shared.encodedCall);
     return this.#replyTo(id);
@@ -167,7 +171,13 @@ export class RemoteBroker implements HotBroker {
 
   #send(command: WriteCommand, { deadlineUs, requestId }: RequestOptions): Promise<Outcome> {
     const id = ++this.#lastId;
-    this.#core.send({ kind: 'submit', id, timeoutUs: timeUntil(deadlineUs), requestId, command });
+    this.#core.send({
+      kind: 'submit',
+      id,
+      timeoutUs: this.#timeUntil(deadlineUs),
+      requestId,
+      command,
+    });
     return this.#replyTo(id);
   }
 
@@ -176,8 +186,8 @@ export class RemoteBroker implements HotBroker {
     this.#pending.set(id, call);
     return call.promise as Promise<T>;
   }
-}
 
-function timeUntil(deadlineUs: number): number {
-  return deadlineUs - SYSTEM_CLOCK.monotonicUs();
+  #timeUntil(deadlineUs: number): number {
+    return deadlineUs - this.clock.monotonicUs();
+  }
 }

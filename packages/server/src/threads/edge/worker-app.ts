@@ -14,7 +14,7 @@ import { createHotEdge } from '../../edge.ts';
 import type { HotEdge, HotEdgeParts } from '../../edge.ts';
 import type { EdgeEnv } from '../../http/exchange.ts';
 import { routedApp } from '../../api/mounting/routed-app.ts';
-import { SYSTEM_CLOCK, SystemRng } from '../../system/system.ts';
+import { SystemRng } from '../../system/system.ts';
 import type { RemoteBroker } from './remote-broker.ts';
 
 const WORKER_ROUTES = [
@@ -35,7 +35,7 @@ export interface WorkerEdgeParts extends Omit<HotEdgeParts, 'clock' | 'rng'> {
 export function createWorkerEdge(parts: WorkerEdgeParts): HotEdge {
   const { broker } = parts;
   return createHotEdge(
-    { ...parts, clock: SYSTEM_CLOCK, rng: new SystemRng() },
+    { ...parts, clock: broker.clock, rng: new SystemRng() },
     {
       admin: { view: () => broker.facts },
       newestKeys: { read: (deadlineUs) => broker.readReceiptKeys(deadlineUs) },
