@@ -163,8 +163,10 @@ export function encodeResponse({ index, value }: PeerResponse, version: number):
 }
 
 /** Encodes a BrokerError as a response, which the calling node throws. */
-export function encodeError({ code, message, details }: BrokerError, version: number): Uint8Array {
-  return encode({ code, message, details }, version);
+export function encodeError(error: BrokerError, version: number): Uint8Array {
+  const { code, message, details, retryAfterSeconds } = error;
+  const wait = retryAfterSeconds === undefined ? undefined : { retryAfterSeconds };
+  return encode({ code, message, details, ...wait }, version);
 }
 
 /** Decodes a response. Throws the BrokerError that it carries, or CodecError. */
@@ -187,10 +189,14 @@ function decode(bytes: Uint8Array, version: number): unknown {
   return version === 1 ? protocol1.decodeValue(bytes) : messagePack.decodeValue(bytes, version);
 }
 
-function errorOf({ code, message, details }: Readonly<Record<string, unknown>>): BrokerError {
+function errorOf(response: Readonly<Record<string, unknown>>): BrokerError {
+  const { code, message, details, retryAfterSeconds } = response;
   if (typeof code !== 'string' || !(code in ERRORS)) throw new CodecError('an unknown error code');
   const text = typeof message === 'string' ? message : '';
-  return new BrokerError(code as ErrorCode, text, isRecord(details) ? { details } : {});
+  return new BrokerError(code as ErrorCode, text, {
+    ...(isRecord(details) && { details }),
+    ...(typeof retryAfterSeconds === 'number' && { retryAfterSeconds }),
+  });
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
