@@ -1,6 +1,7 @@
 // Exact-size buffers for the data of an incoming message. They are filled in order as bytes arrive,
 // so that nothing is copied twice and no buffer keeps a larger one alive.
 
+import { CodecError } from '@queen-ts/base';
 import { PeerProtocolError } from './peer-protocol-error.ts';
 import { FORMAT_LIMITS } from '../transport-limits.ts';
 
@@ -23,12 +24,12 @@ export class IncomingData {
 
   /**
    * Returns a buffer of `size` bytes that the data will fill after the earlier buffers. Throws
-   * PeerProtocolError, before allocating, if the message would exceed its limit.
+   * CodecError, before allocating, if the message would exceed its limit.
    */
   expect(size: number): Uint8Array {
     this.#size += size;
     if (this.#size > FORMAT_LIMITS.messageBytesMax) {
-      throw new PeerProtocolError(`message of ${this.#size} bytes of data`);
+      throw new CodecError(`message of ${this.#size} bytes of data`);
     }
     const buffer = size < ZEROED_SIZE_MAX ? new Uint8Array(size) : allocate(size);
     if (size > 0) this.#buffers.push(buffer);

@@ -1,108 +1,111 @@
 // Random valid Raft messages, for round-trip and corruption tests.
 
 import { FORMAT_LIMITS } from '../transport-limits.ts';
+import { fixed, POSITIVE, recordOf, U32, UINT } from '@queen-ts/base/testing/generators';
+import type { KindsOf } from '@queen-ts/base/testing/generators';
 import { membershipOf, toNodeId } from '@queen-ts/raft';
-import type { Entry, EntryType, Message } from '@queen-ts/raft';
+import type { AppendMessage, Entry, Member, Message, NodeId, SnapshotMeta } from '@queen-ts/raft';
 import fc from 'fast-check';
 
 /** The connection that the messages belong to. */
 export const PARTIES = { from: toNodeId(2), to: toNodeId(1), incarnation: 77 };
 
-const safe = fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 2 ** 48 }));
-const positive = safe.map((value) => value + 1);
 const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 40 }),
   // Large enough for data frames of their own.
   fc.nat({ max: 40_000 }).map((size) => new Uint8Array(size).fill(size % 251)),
 );
 
-const header = fc.record({
-  from: fc.constant(PARTIES.from),
-  to: fc.constant(PARTIES.to),
-  incarnation: fc.constant(PARTIES.incarnation),
-  term: safe,
-});
+const HEADER = { ...fixed(PARTIES), term: UINT };
+const BOOLEAN = fc.boolean();
 
-const entryParts = fc.record({
-  termStep: fc.nat({ max: 3 }),
-  type: fc.constantFrom<EntryType>('command', 'noop', 'membership'),
+export const NODE_ID: fc.Arbitrary<NodeId> = U32.map((id) => toNodeId(id || 1));
+
+const ENTRY = recordOf<Entry>({
+  // `consistentAppend` numbers the entries, and takes this term as the distance from the one before.
+  ...fixed({ index: 0 }),
+  term: fc.nat({ max: 3 }),
+  type: fc.constantFrom('command', 'noop', 'membership'),
   head: bytes,
   payload: bytes,
 });
 
-const append: fc.Arbitrary<Message> = fc
-  .record({
-    header,
-    prev: fc.option(fc.record({ index: positive, term: positive })),
-    commitIndex: safe,
-    entries: fc.array(entryParts, { maxLength: 12 }),
-  })
-  .map(({ header: head, prev, commitIndex, entries: parts }) => {
-    const prevIndex = prev?.index ?? 0;
-    let term = prev?.term ?? 0;
-    const entries = parts.map(({ termStep, ...rest }, i): Entry => {
-      term = Math.max(1, term + termStep);
-      return { ...rest, term, index: prevIndex + 1 + i };
-    });
-    const prevTerm = prev?.term ?? 0;
-    const messageTerm = Math.max(head.term, term, 1);
-    return {
-      ...head,
-      term: messageTerm,
-      kind: 'append',
-      prevIndex,
-      prevTerm,
-      entries,
-      commitIndex,
-    };
+function consistentAppend(append: AppendMessage): AppendMessage {
+  const { prevIndex } = append;
+  const prevTerm = prevIndex === 0 ? 0 : append.prevTerm;
+  let term = prevTerm;
+  const entries = append.entries.map((entry, i) => {
+    term = Math.max(1, term + entry.term);
+    return { ...entry, term, index: prevIndex + 1 + i };
   });
+  return { ...append, term: Math.max(append.term, term, 1), prevTerm, entries };
+}
 
-const membership = fc
-  .uniqueArray(
-    fc.record({
-      id: fc.integer({ min: 1, max: 2 ** 32 - 1 }).map(toNodeId),
-      role: fc.constantFrom('voter' as const, 'learner' as const),
-      incarnation: safe,
-      address: fc.string({ unit: 'grapheme', maxLength: 30 }),
-    }),
-    { selector: ({ id }) => id, maxLength: 8 },
-  )
-  .map(membershipOf);
+const MEMBER = recordOf<Member>({
+  id: NODE_ID,
+  role: fc.constantFrom('voter', 'learner'),
+  incarnation: UINT,
+  address: fc.string({ unit: 'grapheme', maxLength: 30 }),
+});
+
+const SNAPSHOT = recordOf<SnapshotMeta>({
+  index: POSITIVE,
+  term: POSITIVE,
+  membership: fc.uniqueArray(MEMBER, { selector: ({ id }) => id, maxLength: 8 }).map(membershipOf),
+});
+
+const MESSAGES: KindsOf<Message> = {
+  append: recordOf(
+    {
+      ...HEADER,
+      ...fixed({ kind: 'append' }),
+      prevIndex: UINT,
+      prevTerm: POSITIVE,
+      commitIndex: UINT,
+      entries: fc.array(ENTRY, { maxLength: 12 }),
+    },
+    consistentAppend,
+  ),
+  voteRequest: recordOf({
+    ...HEADER,
+    ...fixed({ kind: 'voteRequest' }),
+    preVote: BOOLEAN,
+    transfer: BOOLEAN,
+    lastIndex: UINT,
+    lastTerm: UINT,
+  }),
+  voteReply: recordOf({
+    ...HEADER,
+    ...fixed({ kind: 'voteReply' }),
+    preVote: BOOLEAN,
+    granted: BOOLEAN,
+  }),
+  appendReply: recordOf({
+    ...HEADER,
+    ...fixed({ kind: 'appendReply' }),
+    rejected: BOOLEAN,
+    index: UINT,
+    hintIndex: UINT,
+    hintTerm: UINT,
+  }),
+  heartbeat: recordOf({ ...HEADER, ...fixed({ kind: 'heartbeat' }), readRound: UINT }),
+  heartbeatReply: recordOf({
+    ...HEADER,
+    ...fixed({ kind: 'heartbeatReply' }),
+    readRound: UINT,
+    commitIndex: UINT,
+  }),
+  snapshot: recordOf({ ...HEADER, ...fixed({ kind: 'snapshot' }), snapshot: SNAPSHOT }),
+  timeoutNow: recordOf({ ...HEADER, ...fixed({ kind: 'timeoutNow' }) }),
+  identityConflict: recordOf({
+    ...HEADER,
+    ...fixed({ kind: 'identityConflict' }),
+    refusedIncarnation: UINT,
+  }),
+};
 
 /** Any message from {@link PARTIES}.from to {@link PARTIES}.to. */
-export const arbitraryMessage: fc.Arbitrary<Message> = fc.oneof(
-  append,
-  fc
-    .record({ preVote: fc.boolean(), transfer: fc.boolean(), lastIndex: safe, lastTerm: safe })
-    .chain((fields) =>
-      header.map((head) => ({ ...head, kind: 'voteRequest' as const, ...fields })),
-    ),
-  fc
-    .record({ preVote: fc.boolean(), granted: fc.boolean() })
-    .chain((fields) => header.map((head) => ({ ...head, kind: 'voteReply' as const, ...fields }))),
-  fc
-    .record({ rejected: fc.boolean(), index: safe, hintIndex: safe, hintTerm: safe })
-    .chain((fields) =>
-      header.map((head) => ({ ...head, kind: 'appendReply' as const, ...fields })),
-    ),
-  fc
-    .record({ readRound: safe })
-    .chain((fields) => header.map((head) => ({ ...head, kind: 'heartbeat' as const, ...fields }))),
-  fc
-    .record({ readRound: safe, commitIndex: safe })
-    .chain((fields) =>
-      header.map((head) => ({ ...head, kind: 'heartbeatReply' as const, ...fields })),
-    ),
-  fc
-    .record({ snapshot: fc.record({ index: positive, term: positive, membership }) })
-    .chain((fields) => header.map((head) => ({ ...head, kind: 'snapshot' as const, ...fields }))),
-  header.map((head) => ({ ...head, kind: 'timeoutNow' as const })),
-  fc
-    .record({ refusedIncarnation: safe })
-    .chain((fields) =>
-      header.map((head) => ({ ...head, kind: 'identityConflict' as const, ...fields })),
-    ),
-);
+export const arbitraryMessage: fc.Arbitrary<Message> = fc.oneof(...Object.values(MESSAGES));
 
 /** One entry of the given sizes, its payload a pattern. */
 export function entryOf(place: {
