@@ -1,4 +1,7 @@
+import { forAll } from '@queen-ts/base/testing/generators';
+import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { JOB } from '../../testing/rows.ts';
 import { decodeChange, encodeChange } from './delta.ts';
 import { encodeJob, newJob } from './record.ts';
 
@@ -43,6 +46,15 @@ it.each(Object.keys(OLD).filter((it) => !FIXED.has(it)))(
     }
   },
 );
+
+it('carries a change of any fields together', () => {
+  const names = fc.subarray(Object.keys(OLD).filter((name) => !FIXED.has(name)));
+  forAll(fc.tuple(JOB, JOB, names), ([old, other, changed]) => {
+    const job = { ...old, ...Object.fromEntries(changed.map((name) => [name, other[name]])) };
+    const change = { old, job, dueUs: 5 };
+    expect(decodeChange(encodeChange(change), () => old)).toEqual(change);
+  });
+});
 
 it('carries a new record and a removal', () => {
   const job = { ...OLD, submitter: 2 ** 51, step: 2, parent: submittedUs, parentStep: 1 };

@@ -174,6 +174,6 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
     parent: old.parent,
     parentStep: old.parentStep,
   };
-  if (isChanged()) job.group = reader.string();
+  if (isChanged()) job.group = reader.string() || undefined;
   return job;
 }

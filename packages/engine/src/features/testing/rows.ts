@@ -1,0 +1,162 @@
+// Generates the rows and records that the engine encodes by hand.
+
+import {
+  BYTES,
+  columnOf,
+  ID,
+  maybe,
+  NAME,
+  POSITIVE,
+  recordOf,
+  TEXT,
+  U32,
+  uint,
+  UINT,
+} from '@queen-ts/base/testing/generators';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { JOB_STATES, MISSED_POLICIES, POOL_LIMITS } from '@queen-ts/protocol/internal';
+import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import fc from 'fast-check';
+import type { Mark } from '../../state/erasure-marks.ts';
+import type { Survivor } from '../../state/survivors.ts';
+import type { Job, JobPlace } from '../jobs/records/record.ts';
+import type { TimerRecord } from '../timers/record.ts';
+import type { TimerRow } from '../timers/state.ts';
+
+const HASH = columnOf(Uint8Array, 16, uint(8));
+const SUBMITTED_US = 1_800_000_000_000_000;
+const LATER = UINT.map((it) => SUBMITTED_US + it);
+
+/** Zero in half of the cases, because a job's row ends at its last field that is set. */
+const orZero = (value: fc.Arbitrary<number>): fc.Arbitrary<number> =>
+  fc.oneof(fc.constant(0), value);
+
+/** All were submitted at the same time, so any can take the fields of another. */
+export const JOB: fc.Arbitrary<Job> = recordOf(
+  {
+    serial: LATER,
+    state: fc.constantFrom(...JOB_STATES),
+    flags: uint(20),
+    tenant: fc.oneof(fc.constant(DEFAULT_TENANT), NAME),
+    id: NAME,
+    queue: NAME,
+    partition: NAME,
+    group: maybe(NAME),
+    key: maybe(NAME),
+    version: UINT,
+    ttlSeconds: UINT,
+    keepSeconds: UINT,
+    attempts: UINT,
+    runner: UINT,
+    letter: UINT,
+    blockers: UINT,
+    submittedUs: fc.constant(SUBMITTED_US),
+    dueUs: orZero(LATER),
+    enteredUs: orZero(LATER),
+    startedUs: orZero(LATER),
+    finishedUs: orZero(LATER),
+    updatedUs: LATER,
+    places: fc.array(recordOf<JobPlace>({ queue: fc.nat(1), partition: uint(48), offset: UINT }), {
+      maxLength: 3,
+    }),
+    progress: maybe(BYTES),
+    result: maybe(BYTES),
+    error: maybe(BYTES),
+    extra: maybe(BYTES),
+    rowBytes: maybe(POSITIVE),
+    acker: maybe(POSITIVE),
+    submitter: orZero(UINT),
+    step: orZero(UINT),
+    parent: orZero(uint(50)),
+    parentStep: UINT,
+  },
+  (job) => (job.parent === 0 ? { ...job, parentStep: 0 } : job),
+);
+
+export const SCHEDULE: fc.Arbitrary<ScheduleRow> = recordOf({
+  createdUs: UINT,
+  updatedUs: UINT,
+  definition: recordOf<ScheduleRow['definition']>({
+    cron: TEXT,
+    timezone: TEXT,
+    everyMs: UINT,
+    missed: fc.constantFrom(...MISSED_POLICIES),
+    queue: NAME,
+    partition: NAME,
+    headers: BYTES,
+    payload: BYTES,
+    fingerprint: BYTES,
+    producerSub: maybe(TEXT),
+  }),
+  progress: recordOf<ScheduleRow['progress']>({
+    isPaused: fc.boolean(),
+    nextMs: UINT,
+    dueUs: POSITIVE,
+    lastMs: UINT,
+    runCount: UINT,
+    attempts: UINT,
+    lastError: TEXT,
+  }),
+  overlap: maybe(
+    recordOf<NonNullable<ScheduleRow['overlap']>>({ partition: UINT, offset: UINT, skipped: UINT }),
+  ),
+  submitsJob: maybe(fc.constant(true)),
+  manualRuns: maybe(UINT),
+});
+
+export const TIMER_ROW: fc.Arbitrary<TimerRow> = recordOf(
+  {
+    key: BYTES,
+    dueUs: POSITIVE,
+    createdUs: UINT,
+    entryIndex: UINT,
+    recordStart: UINT,
+    headSize: U32,
+    payloadSize: U32,
+    attempts: UINT,
+    lastError: TEXT,
+    dedupKey: maybe(HASH),
+  },
+  (row) => (row.attempts === 0 ? { ...row, lastError: '' } : row),
+);
+
+export const TIMER_RECORD: fc.Arbitrary<TimerRecord> = recordOf({
+  deliverUs: UINT,
+  scheduledUs: UINT,
+  messageId: ID,
+  partition: NAME,
+  txn: NAME,
+  producerSub: fc.option(TEXT),
+  isSealed: fc.boolean(),
+  priority: fc.nat(POOL_LIMITS.priorityMax),
+  headers: fc.uint8Array(),
+  payload: BYTES,
+});
+
+/** `end` is generated as the distance from `offset`. */
+export const SURVIVOR: fc.Arbitrary<Survivor> = recordOf(
+  {
+    queue: U32,
+    lane: uint(16),
+    end: U32,
+    partition: uint(48),
+    offset: uint(47),
+    keyHash: HASH,
+    entryIndex: UINT,
+    blockStart: UINT,
+    blockSize: UINT,
+    blockCount: UINT,
+    ordinal: UINT,
+    createdUs: UINT,
+    timestamp: UINT.map((it) => it - 1),
+    name: fc.uint8Array(),
+  },
+  (it) => ({ ...it, end: it.offset + it.end }),
+);
+
+export const ERASURE_MARK: fc.Arbitrary<Mark> = recordOf({
+  queue: U32,
+  atUs: UINT,
+  entryIndex: UINT,
+  position: UINT,
+});
