@@ -34,8 +34,7 @@ import { foreignKey } from './foreign-key.ts';
 import { withRecalledMarks } from './job-claims.ts';
 import { admitGroup, claimQueue, countBlocked, isUnfit } from './pop-queue.ts';
 import { noteSolo } from './solo.ts';
-import { admitFilter } from '../routing/filtered-groups.ts';
-import { isBehind } from '../../state/routing/routes.ts';
+import { admitFilter, withFilter, withRecalledFilter } from '../routing/filtered-groups.ts';
 
 /** Plans a pop. */
 export function planPop(context: PlanContext, command: PopCommand): PopOutcome | Refused {
@@ -50,8 +49,10 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   if (context.state.maintenance.popPaused) claiming.reason = 'paused';
   else {
     const repeated = recallAttempt(context, command);
-    if (repeated !== undefined)
-      return withRecalledMarks(context, withAttempts(context.state, repeated));
+    if (repeated !== undefined) {
+      const marked = withRecalledMarks(context, withAttempts(context.state, repeated));
+      return withRecalledFilter(context.state, command, marked);
+    }
     const { scope } = command;
     const noQueue = scope.kind === 'queue' ? refuseNewQueue(context, scope.queue) : undefined;
     if (noQueue !== undefined) return noQueue;
@@ -65,7 +66,7 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   }
   if (claiming.isForeign && claiming.claims.length === 0) return foreignKey();
   if (claiming.isCrowded && claiming.claims.length === 0) return tooManyGroups(context);
-  let outcome = withFilter(claiming, withAttempts(context.state, outcomeOf(claiming)));
+  let outcome = withFilter(claiming.route, withAttempts(context.state, outcomeOf(claiming)));
   if (claiming.holdsSlots) outcome = { ...outcome, holdsSlots: true };
   const { pause } = claiming;
   if (pause !== undefined && outcome.emptyReason === 'paused') return { ...outcome, pause };
@@ -90,14 +91,6 @@ function refuseFilter(context: PlanContext, command: PopCommand): Refused | unde
   if (subscription.mode === 'new' && subscription.sinceUs !== undefined)
     subscription = { mode: 'from', fromUs: context.state.calendar.dateUs(subscription.sinceUs) };
   return admitFilter(context, scope.queue, { ...command, where, subscription });
-}
-
-function withFilter({ route }: Claiming, outcome: PopOutcome): PopOutcome {
-  if (route?.group === undefined) return outcome;
-  return {
-    ...outcome,
-    filtered: route.stall ? 'stalled' : isBehind(route) ? 'catching-up' : 'current',
-  };
 }
 
 function popScope(context: PlanContext, claiming: Claiming): void {

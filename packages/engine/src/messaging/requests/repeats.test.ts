@@ -1,6 +1,7 @@
 import { hash128, encodeUtf8, parseUuid } from '@queen-ts/base';
 import { PUSH_STATUS } from '@queen-ts/protocol';
 import type { Command, Id128, Outcome, OutcomeOf, RequestId } from '@queen-ts/protocol';
+import { readWhere } from '@queen-ts/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import type { Engine } from '../../engine.ts';
 import { EngineRestorer } from '../../engine-restorer.ts';
@@ -56,6 +57,25 @@ function expectRepeat<K extends Outcome['kind']>(
   expect(onReplica(driver, command, request)).toEqual(first);
   return first as OutcomeOf<K>;
 }
+
+test.each([
+  ['leased', {}],
+  ['committed on delivery', { autoAck: true }],
+  ['of one partition', { partition: 'p' }],
+])('a repeated pop says that its group is filtered: %s', (_name, fields) => {
+  const driver = newDriver();
+  const at = { queue: 'q', group: 'g' };
+  driver.plan({
+    kind: 'setFilter',
+    ...at,
+    where: JSON.stringify(readWhere('data > 0')),
+    start: 'all',
+  });
+  driver.push({ queue: 'q', partition: 'p', data: 1 });
+  driver.cycle(() => driver.engine.planRoutes());
+  const first = expectRepeat(driver, pop(driver, { ...at, ...fields }), 'pop');
+  expect(first).toMatchObject({ messageCount: 1, filtered: 'current' });
+});
 
 /** What the replica answers if it leads from now on; the command must have no effect there. */
 function onReplica(driver: EngineDriver, command: Command, request: RequestId): Outcome {

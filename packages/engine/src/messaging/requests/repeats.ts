@@ -27,6 +27,7 @@ import { withAttempts } from '../pop/attempts.ts';
 import { leasedOffsets, spansAt, withRecalledMarks } from '../pop/job-claims.ts';
 import { isConflated, liveLeases } from '../pop/leases.ts';
 import { takeSpans } from '../pop/spans.ts';
+import { withRecalledFilter } from '../routing/filtered-groups.ts';
 import { resultMemoryFactor } from './reserve.ts';
 
 /** Stands for an outcome that was too large to keep, or was erased. No outcome has this tag, so older releases refuse a repeat too. */
@@ -58,7 +59,8 @@ export function recall(
   const { state } = context;
   if (command.kind === 'pop' && !command.autoAck) {
     const claimed = recallClaim(context, command);
-    return claimed && withRecalledMarks(context, withAttempts(state, claimed));
+    const marked = claimed && withRecalledMarks(context, withAttempts(state, claimed));
+    return marked && withRecalledFilter(state, command, marked);
   }
   const bytes = memoryOf(state, request).find(request.words);
   if (bytes === undefined) return undefined;
@@ -68,7 +70,8 @@ export function recall(
     return { kind: 'refused', code: 'result_not_kept', message };
   }
   const outcome = readOutcome(splitSubjects(bytes).outcome, command);
-  if (outcome?.kind === 'pop') return withoutRemoved(state, outcome);
+  if (outcome?.kind === 'pop' && command.kind === 'pop')
+    return withRecalledFilter(state, command, withoutRemoved(state, outcome));
   if (outcome !== undefined) return outcome;
   const message = 'this Idempotency-Key was already used for a different request';
   return { kind: 'refused', code: 'bad_request', message };

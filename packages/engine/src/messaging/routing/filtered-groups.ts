@@ -1,12 +1,20 @@
 // A filtered group consumes a hidden queue that reads the group's queue (wire contract §27.4).
 
 import { EFFECT, QUEUE_MODE_GROUP, tenantField } from '@queen-ts/protocol';
-import type { CommandOf, OutcomeFor, PopCommand, Refused, Subscription } from '@queen-ts/protocol';
+import type {
+  CommandOf,
+  OutcomeFor,
+  PopCommand,
+  PopOutcome,
+  Refused,
+  Subscription,
+} from '@queen-ts/protocol';
 import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
-import { currentRules } from '../../state/routing/routes.ts';
+import { currentRules, isBehind } from '../../state/routing/routes.ts';
+import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { ensureRegistered, subscriptionStartUs } from '../groups/create.ts';
 import { implicitQueueId, refuseNewQueue } from '../queues/create.ts';
@@ -17,6 +25,25 @@ import { putRoute, refused, refuseRules } from './rules.ts';
 type NewGroup = Pick<PopCommand, 'group' | 'subscription' | 'conflation'> & {
   readonly where: string;
 };
+
+/** A pop's outcome with the state of `route`, if that is the route of a filtered group. */
+export function withFilter(route: Route | undefined, outcome: PopOutcome): PopOutcome {
+  if (route?.group === undefined) return outcome;
+  const filtered = route.stall ? 'stalled' : isBehind(route) ? 'catching-up' : 'current';
+  return { ...outcome, filtered };
+}
+
+/** The same for a repeated pop, since neither a lease nor a remembered outcome has that state. */
+export function withRecalledFilter(
+  state: State,
+  { scope }: PopCommand,
+  outcome: PopOutcome,
+): PopOutcome {
+  const [claim] = outcome.claims;
+  if (claim === undefined || scope.kind === 'labels') return outcome;
+  const queue = state.queueOf(state.partitions.numbers.get(claim.partitionNumber));
+  return withFilter(queue?.routing?.route, outcome);
+}
 
 /** Checks the filter of a pop, and creates its group if that is new. */
 export function admitFilter(

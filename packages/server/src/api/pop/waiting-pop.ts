@@ -125,7 +125,7 @@ export class WaitingPop implements AnyLongWork {
     const queue = this.#path.kind === 'labels' ? '' : this.#path.queue;
     // The broker knows the payloads by this very object.
     const payloads = broker.payloadsOf(received);
-    // A remembered outcome does not say that its group is filtered.
+    // A repeated pop lacks `filtered` if its messages are gone, or if its leader runs release 0.6.0.
     const outcome: PopOutcome = this.#hasFilter ? { filtered: 'current', ...received } : received;
     const { calendar } = broker;
     const autopilot = this.#autopilot;
