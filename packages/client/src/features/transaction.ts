@@ -290,9 +290,17 @@ export class Transaction {
 
   /** The pushes of a transaction cannot be delayed, so a delayed item becomes a timer. */
   #add(items: readonly Item[], schema: StandardSchema | undefined): this {
-    const timers = items
-      .filter(({ delay }) => delay !== undefined)
-      .map((item) => fillTimer(this.timer(item.queue), item, this.#encode([item], schema)[0]!));
+    const delayed = items.filter(({ delay }) => delay !== undefined);
+    const traced = delayed.find(({ traceId }) => traceId);
+    if (traced !== undefined) {
+      const advice = 'a delayed message has no trace id; use a header';
+      this.#parts.connection.ignored.report({ name: 'push()', queue: traced.queue, advice }, [
+        '"traceId"',
+      ]);
+    }
+    const timers = delayed.map((item) =>
+      fillTimer(this.timer(item.queue), item, this.#encode([item], schema)[0]!),
+    );
     const immediate = items.filter(({ delay }) => delay === undefined);
     this.#push(immediate, schema);
     for (const timer of timers) timer.schedule();

@@ -8,7 +8,7 @@ export interface PushEnvelope {
   readonly partition?: string | number | undefined;
   /** The identity of the message in its partition. Minted when absent. */
   readonly transactionId?: string | number | undefined;
-  /** A UUID. The broker stores it only with messages that a transaction pushes. */
+  /** A UUID. The broker stores it only with messages that a transaction pushes without a delay. */
   readonly traceId?: string | undefined;
   /** Delivered with the message, and never encrypted. Names are 1 to 64 of `a-z0-9._-`. */
   readonly headers?: Readonly<Record<string, string | undefined>> | null | undefined;
