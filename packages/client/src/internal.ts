@@ -2,6 +2,7 @@
 // The published command line bundles its own copy of this entry, so export no class and no state here.
 
 export { decodeFramedPop, isFramedPop } from './binary/framed-pop.ts';
+export { binaryPushBody, binaryTransactionBody } from './binary/push-body.ts';
 export { reportQueueOf } from './features/fan-out/convention.ts';
 export { isOpen as isJobOpen, JOB_STATES } from './features/jobs/status.ts';
 export { readDuration } from './input/duration.ts';
@@ -22,6 +23,8 @@ export {
   linkSummary,
 } from './admin/health-rules.ts';
 export { findPoolOverride } from './admin/pool-overrides.ts';
+export { encodeItem } from './produce/items.ts';
+export type { Item } from './produce/items.ts';
 export { QUEUE_OPTION_ROWS } from './queue/option-table.ts';
 export type { QueueOptionRow } from './queue/option-table.ts';
 export { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue/queue-defaults.ts';

@@ -98,10 +98,10 @@ function encode(
   return sink.finish();
 }
 
-/** The form has no field for a condition or a priority. UTF-8 would replace a lone surrogate silently; in JSON the broker refuses it. */
+/** The form has no field for a delay, a condition or a priority. UTF-8 would replace a lone surrogate silently; in JSON the broker refuses it. */
 function fitsBinaryForm({ item }: EncodedItem): boolean {
-  const { queue, partition, transactionId, expectedOffset, priority } = item;
-  if (expectedOffset !== undefined || priority !== undefined) return false;
+  const { queue, partition, transactionId, delay, expectedOffset, priority } = item;
+  if (delay !== undefined || expectedOffset !== undefined || priority !== undefined) return false;
   return queue.isWellFormed() && partition.isWellFormed() && transactionId.isWellFormed();
 }
 

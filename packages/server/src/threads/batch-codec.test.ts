@@ -1,4 +1,7 @@
 import { SharedRing } from '@queen-ts/base/internal';
+import { forAll } from '@queen-ts/base/testing/generators';
+import { packPop, unpackPop } from '@queen-ts/protocol/internal';
+import { POP_OUTCOME } from '@queen-ts/protocol/testing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BatchReader, BatchWriter, JoinedBytes } from './batch-codec.ts';
@@ -39,6 +42,18 @@ test('values arrive unchanged and in order, batch after batch', () => {
     }),
     { seed: 1 },
   );
+});
+
+test('the outcome of a pop arrives unchanged, with its claims packed or not', () => {
+  const writer = new BatchWriter();
+  const forms = new Set();
+  forAll(POP_OUTCOME, (pop) => {
+    const sent = packPop(pop);
+    forms.add(sent === pop);
+    writer.add(sent);
+    expect(readAll(writer).map(unpackPop)).toEqual([pop]);
+  });
+  expect(forms.size).toBe(2);
 });
 
 test('a batch grows, and a field named __proto__ stays a field', () => {
