@@ -87,23 +87,87 @@ describe.each([
     expect(keys.filter((it) => it === 'small')).toHaveLength(2);
   });
 
-  test('shares the time of workers, whatever the handler of a key takes', () => {
+  /** The part of the workers' time that the first key gets. Its handler takes `ticks` times as long as the others'. */
+  function shareOfFirst(weights, { workerCount, ticks, tickCount }) {
     const driver = start({});
     driver.checksRows = false;
-    const ticksOf = { slow: 50, fast: 1 };
-    fill(driver, 'q', 'slow', 100);
-    fill(driver, 'q', 'fast', 1500);
-    const workers = Array.from({ length: 8 }, () => ({ messages: [], until: 0 }));
-    const spent = { slow: 0, fast: 0 };
-    for (let tick = 0; tick < 200; tick += 1) {
+    for (const [key, weight] of weights.entries()) {
+      if (weight > 1) setKey(driver, `${key}`, { weight });
+      fill(
+        driver,
+        'q',
+        `${key}`,
+        Math.ceil((workerCount * tickCount) / (key === 0 ? ticks : 1)) + workerCount,
+      );
+    }
+    const workers = Array.from({ length: workerCount }, () => ({ messages: [], until: 0 }));
+    const isFirst = ({ messages }) => keyOf(messages[0]) === '0';
+    let spent = 0;
+    for (let tick = 0; tick < tickCount; tick += 1) {
       for (const worker of workers.filter(({ until }) => until <= tick)) {
         complete(driver, worker.messages);
         worker.messages = take(driver);
-        worker.until = tick + ticksOf[keyOf(worker.messages[0])];
+        worker.until = tick + (isFirst(worker) ? ticks : 1);
       }
-      for (const { messages } of workers) spent[keyOf(messages[0])] += 1;
+      spent += workers.filter(isFirst).length;
     }
-    expect(spent.fast / (spent.slow + spent.fast)).toBeCloseTo(0.5, 1);
+    return spent / (workerCount * tickCount);
+  }
+
+  test('shares the time of workers, whatever the handler of a key takes', () => {
+    expect(shareOfFirst([1, 1], { workerCount: 8, ticks: 50, tickCount: 200 })).toBeCloseTo(0.5, 1);
+  });
+
+  test.each(['4:12', '100:300', '3:3:2:2:2'])(
+    'gives a slow key a quarter of the time with the weights %s',
+    (weights) => {
+      const load = { workerCount: 20, ticks: 10, tickCount: 12 };
+      expect(shareOfFirst(weights.split(':').map(Number), load)).toBeCloseTo(0.25, 2);
+    },
+  );
+
+  test('gives a slow key no more time because a very light key has work too', () => {
+    const share = shareOfFirst([100, 299, 1], { workerCount: 20, ticks: 10, tickCount: 12 });
+    expect(share).toBeGreaterThanOrEqual(4 / 20);
+    expect(share).toBeLessThanOrEqual(5 / 20);
+  });
+
+  test.each([
+    ['100:300', 2],
+    ['4:1:1:1:1:1:1:1:1:1:1:1:1', 8],
+  ])('shares by the weights %s although there are only %d workers', (weights, workerCount) => {
+    const load = { workerCount, ticks: 1, tickCount: 128 / workerCount };
+    expect(shareOfFirst(weights.split(':').map(Number), load)).toBeCloseTo(0.25, 1);
+  });
+
+  test.each([
+    ['the same', (key) => key, 40],
+    ['new', (key) => `${key}+`, 5],
+  ])('serves a backlog while %s keys keep coming with one message', (_, next, servedMin) => {
+    const driver = start({});
+    driver.checksRows = false;
+    fill(driver, 'q', 'big', 100);
+    for (const key of ['a', 'b', 'c']) fill(driver, 'q', key, 1);
+    const served = Array.from({ length: 164 }, () => {
+      const [message] = take(driver);
+      complete(driver, [message]);
+      if (keyOf(message) !== 'big') fill(driver, 'q', next(keyOf(message)), 1);
+      return message;
+    });
+    expect(countByKey(served).big).toBeGreaterThanOrEqual(servedMin);
+  });
+
+  test('does not make a key wait for a turn that it took with a low weight', () => {
+    const driver = start({});
+    for (const key of ['a', 'b']) fill(driver, 'q', key, 10);
+    complete(driver, take(driver));
+    for (const key of ['a', 'b']) setKey(driver, key, { weight: 100 });
+    const served = Array.from({ length: 9 }, () => {
+      const messages = take(driver);
+      complete(driver, messages);
+      return messages[0];
+    });
+    expect(Object.values(countByKey(served)).toSorted((a, b) => a - b)).toEqual([4, 5]);
   });
 
   test('applies a new weight to the backlog', () => {

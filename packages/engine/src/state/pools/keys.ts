@@ -16,6 +16,9 @@ export const TOTAL = 0;
 /** Buckets of pools have the group number 0, which no group has. */
 const NO_GROUP = 0;
 
+/** How many idle keys keep their passes. */
+const IDLE_KEPT = 32;
+
 export class PoolKeys {
   readonly rows = new Rows(KEY.WIDTH);
   readonly flows = new Rows(FLOW.WIDTH);
@@ -28,6 +31,10 @@ export class PoolKeys {
   readonly #byHash = new RowTable();
   /** By row, only for the keys that have some. */
   readonly #settings = new Map<number, KeySettings>();
+  /** The sum of the weights of all keys, less 1 for each. */
+  #extraWeight = 0;
+  /** Pairs of a hash and a pass, by that hash: the keys whose rows were freed last. */
+  readonly #idle = new Float64Array(2 * IDLE_KEPT);
   readonly #hashKey = new Uint32Array(4);
   readonly #lastName = new Uint8Array(64);
   #lastLength = -1;
@@ -55,10 +62,20 @@ export class PoolKeys {
     const key = this.rows.add();
     this.#byHash.insert(hash >>> 0, key);
     this.rows.set(key, KEY.HASH, hash);
-    this.rows.set(key, KEY.PASS, this.pass);
     this.rows.set(key, KEY.SERVED_US, nowUs);
     if (this.#definitions.hasSettings) this.readSettings(key, name.subarray(from, toExclusive));
+    this.rows.set(key, KEY.PASS, this.#firstPass(hash, this.weightOf(key)));
     return key;
+  }
+
+  /**
+   * A key that returns still pays for its last claim. Otherwise keys that keep returning would hold the pool's pass
+   * still, and starve those with a backlog. So would a stream of new keys, and therefore each may pay for one message.
+   */
+  #firstPass(hash: number, weight: number): number {
+    const at = 2 * (hash % IDLE_KEPT);
+    const passMax = this.#idle[at] === hash ? Infinity : this.pass + 1 / weight;
+    return Math.max(this.pass, Math.min(this.#idle[at + 1]!, passMax));
   }
 
   /** A key with a large backlog comes many times in a row, so the latest name keeps its hash. */
@@ -91,6 +108,12 @@ export class PoolKeys {
 
   readSettings(key: number, name: string | Uint8Array): void {
     const settings = this.#pool && this.#definitions.settingsOf(this.#pool, name);
+    const [before, weight] = [this.weightOf(key), settings?.override?.weight ?? 1];
+    this.#extraWeight += weight - before;
+    // Its last claim costs what it would under the new weight, or a key that was light would wait for many turns.
+    const lead = this.rows.get(key, KEY.PASS) - this.pass;
+    if (lead > 0 && weight !== before)
+      this.rows.set(key, KEY.PASS, this.pass + (lead * before) / weight);
     if (settings === undefined) this.#settings.delete(key);
     else this.#settings.set(key, settings);
   }
@@ -100,7 +123,11 @@ export class PoolKeys {
     const { rows } = this;
     if (rows.get(key, KEY.SLOTS) + rows.get(key, KEY.FIRST_FLOW) + rows.get(key, KEY.DUE_US) > 0)
       return;
-    this.#byHash.remove(rows.get(key, KEY.HASH) >>> 0, key);
+    const hash = rows.get(key, KEY.HASH);
+    this.#byHash.remove(hash >>> 0, key);
+    this.#idle[2 * (hash % IDLE_KEPT)] = hash;
+    this.#idle[2 * (hash % IDLE_KEPT) + 1] = rows.get(key, KEY.PASS);
+    this.#extraWeight -= this.weightOf(key) - 1;
     if (this.#settings.size > 0) this.#settings.delete(key);
     rows.allocator.free(key);
   }
@@ -119,6 +146,21 @@ export class PoolKeys {
 
   weightOf(key: number): number {
     return this.settingsOf(key)?.override?.weight ?? 1;
+  }
+
+  /**
+   * A key's slots over its weight, or 0 while they are fewer than both its weight and its share of the pool's slots.
+   * Keys at level 0 take turns. Without that, a heavy key would never get a second slot while keys outnumber workers.
+   * @param freed the slots that it has just given up. Their workers still count.
+   */
+  levelOf(key: number, freed: number): number {
+    const slots = this.rows.get(key, KEY.SLOTS);
+    const weight = this.weightOf(key);
+    if (slots >= weight) return slots / weight;
+    const [keyCount, workers] = [this.rows.allocator.liveCount, this.slots + freed];
+    const share = (workers * weight) / (keyCount + this.#extraWeight);
+    // While keys take turns, a heavy one needs a spare slot to make up for the times when it had fewer.
+    return slots < share + Number(keyCount > workers) ? 0 : slots / weight;
   }
 
   /** These three also take {@link TOTAL}. */

@@ -273,11 +273,7 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   #rank(flow: number): void {
     const { keys } = this.pool;
     const key = keys.flows.get(flow, FLOW.KEY);
-    keys.flows.set(
-      flow,
-      FLOW.LEVEL,
-      Math.floor(keys.rows.get(key, KEY.SLOTS) / keys.weightOf(key)),
-    );
+    keys.flows.set(flow, FLOW.LEVEL, keys.rows.get(key, KEY.LEVEL));
     keys.flows.set(flow, FLOW.PASS, keys.rows.get(key, KEY.PASS));
   }
 }

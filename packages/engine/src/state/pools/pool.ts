@@ -74,7 +74,7 @@ export class Pool implements MemberHost, PoolTimers {
     const { keys } = this;
     keys.slots += change;
     keys.rows.set(key, KEY.SLOTS, keys.rows.get(key, KEY.SLOTS) + change);
-    if (!isClaiming) this.#reorder(key);
+    if (!isClaiming) this.#reorder(key, Math.max(0, -change));
   }
 
   /**
@@ -390,8 +390,9 @@ export class Pool implements MemberHost, PoolTimers {
       this.#state.flow.poolWaits.schedule(this.#number, dueUs);
   }
 
-  #reorder(key: number): void {
+  #reorder(key: number, freed = 0): void {
     const { rows, flows } = this.keys;
+    rows.set(key, KEY.LEVEL, this.keys.levelOf(key, freed));
     for (let it = rows.get(key, KEY.FIRST_FLOW); it !== 0; it = flows.get(it, FLOW.NEXT_OF_KEY))
       this.members[flows.get(it, FLOW.MEMBER)]!.reorder(it);
   }

@@ -18,7 +18,9 @@ export const KEY = {
   SERVED_US: 7,
   /** 1 from the end of an unused reservation until its next claim. */
   IS_OPEN: 8,
-  WIDTH: 9,
+  /** `PoolKeys.levelOf` at the latest change of its slots or its weight, so that all its flows have the same. */
+  LEVEL: 9,
+  WIDTH: 10,
 } as const;
 
 /** A flow is the ready partitions of one group, key and priority. */
@@ -32,7 +34,7 @@ export const FLOW = {
   NEXT_OF_KEY: 5,
   /** Its place in its member's order, or one of {@link OUTSIDE}. */
   PLACE: 6,
-  /** Copies of its key's slots over its weight, rounded down, and of its key's pass. */
+  /** Copies of its key's level and pass. */
   LEVEL: 7,
   PASS: 8,
   /** Its turn among the flows that wait for their key, or 0 if it has claimed since it last waited. */
