@@ -27,3 +27,6 @@ export { jobsCommand } from './testing/jobs.ts';
 export { splitTableKey } from './tables/table-keys.ts';
 export { CancelledCounts } from './state/totals/cancelled-counts.ts';
 export { Reserve } from './features/quotas/reserve.ts';
+export { FlowOrder } from './state/pools/flow-order.ts';
+export { PoolKeys } from './state/pools/keys.ts';
+export { PoolMember } from './state/pools/member.ts';
