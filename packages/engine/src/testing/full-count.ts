@@ -1,58 +1,51 @@
-// Checks the running totals against a count of every partition.
+// Checks the running totals against a count of every partition. What is expected comes from rows, by `raw-count.ts`.
 
 import { assert } from '@queen-ts/base';
 import { DEFAULT_TENANT, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { SUBSCRIPTION_START, SUSPENDED_US } from '@queen-ts/protocol/internal';
 import type { Engine } from '../engine.ts';
-import { isCancelledAt } from '../features/jobs/cancellation/cancelled.ts';
-import { SIDE, sideKey } from '../features/jobs/records/keys.ts';
-import { isAhead, placeAt } from '../features/jobs/places.ts';
+import { lastNumber, SIDE, sideKey } from '../features/jobs/records/keys.ts';
+import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
-import { heldUntilUs } from '../features/jobs/cancellation/unblock.ts';
-import { isCancelledJob } from '../features/jobs/records/record.ts';
-import { countPartition } from '../inspect/listings/counts.ts';
+import { isKafkaOnly } from '../features/kafka-groups/commits.ts';
 import { readGroups } from '../inspect/listings/groups.ts';
 import { readQueueDepth } from '../inspect/listings/queue-depth.ts';
-import { UNREAD_VISITS_MAX, expectsNoWorker } from '../inspect/totals/backlog.ts';
-import { ageSeconds, findMostStuck } from '../inspect/totals/lag.ts';
-import { mayHaveParents } from '../inspect/totals/parents.ts';
+import { UNREAD_VISITS_MAX } from '../inspect/totals/backlog.ts';
+import { findMostStuck } from '../inspect/totals/lag.ts';
 import { readTotals } from '../inspect/totals/queries.ts';
 import type { GroupTotals, QueueTotals } from '../inspect/totals/queries.ts';
-import { seedOfGroup } from '../messaging/groups/create.ts';
-import { Reservations } from '../messaging/dead-letters/reservations.ts';
-import { countUnsettled } from '../messaging/pop-mode/unsettled.ts';
-import type { GroupAt } from '../state/job-events.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
-import type { State } from '../state/state.ts';
-import { countWithoutCursor, hasCancelledIn } from '../state/totals/partition-tally.ts';
 import { completed, eachPartition } from '../state/view.ts';
 import type { EngineView } from '../state/view.ts';
+import { RawCount } from './raw-count.ts';
+import type { Counted } from './raw-count.ts';
 
 const STUCK_LIMIT = 3;
 
-interface Counted {
-  readonly number: number;
-  readonly pending: number;
-  readonly processing: number;
+interface Aged extends Counted {
+  readonly row: number;
   readonly oldestUs: number;
 }
 
 /** Throws InvariantError when a total of a tenant differs from the full count. */
 export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFAULT_TENANT): void {
   const view = engine.view(nowUs).as({ tenant });
+  let raw: RawCount | undefined;
   for (const totals of completed(readTotals(view))) {
+    const count = (raw ??= new RawCount(view.state, view.nowUs));
     const queue = view.queueNamed(totals.queue)!;
-    checkQueue(view, totals, queue);
+    checkQueue(view, count, totals, queue);
     checkDepth(view, queue, undefined);
     for (const groupTotals of totals.groups) {
       const group = listedGroup(queue, groupTotals.group);
-      const rows = rowsOf(view, group.queue);
-      const all = rows.map((row) => countSubscribed(view, group, row));
+      const all = rowsOf(view, group.queue).map((row) =>
+        aged(view, row, count.ofGroup(group, row)),
+      );
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
-      for (const [i, row] of rows.entries()) checkSkipped(view, group, row, all[i]!.pending);
+      for (const it of all) checkSkipped(view, count, group, it);
       checkStuck(view, group, all);
-      checkParents(view, group, groupTotals, all);
-      checkCursors(view, group, rows);
+      checkParents(view, group, groupTotals, oldestBesideParents(view, count, group, all));
+      checkCursors(view, group, all);
       checkDepth(view, queue, group.name);
     }
   }
@@ -70,16 +63,20 @@ function listedGroup(queue: QueueState, name: string): GroupState {
 }
 
 /** With many partitions and a group that does not read from the start, the counts may be a lower bound. */
-function checkQueue(view: EngineView, totals: QueueTotals, queue: QueueState): void {
+function checkQueue(view: EngineView, raw: RawCount, totals: QueueTotals, queue: QueueState): void {
   const what = `totals of ${queue.name}`;
   const groups = totals.groups.map(({ group }) => listedGroup(queue, group));
   // A filtered group has a queue of its own. The largest backlog counts, and the oldest message of any.
   const isRead = (it: QueueState): boolean =>
     !queue.routing?.readers.length || it.groups.some(isReading);
-  const backlogs = (expectsNoWorker(view, queue) ? [] : queue.withHidden.filter(isRead)).map((it) =>
-    rowsOf(view, it).map((row) => countedOf(view, row, countPartition(view, it, row))),
+  const expectsNoWorker =
+    queue.options.preset === 'live'
+      ? !queue.withHidden.some((it) => it.groups.some(isReading))
+      : isKafkaOnly(view.state, queue);
+  const backlogs = (expectsNoWorker ? [] : queue.withHidden.filter(isRead)).map((it) =>
+    rowsOf(view, it).map((row) => aged(view, row, raw.ofQueue(it, row))),
   );
-  const pendingOf = (backlog: readonly Counted[]): number => sum(backlog, (it) => it.pending);
+  const pendingOf = (backlog: readonly Aged[]): number => sum(backlog, (it) => it.pending);
   const counted = backlogs.reduce((a, b) => (pendingOf(b) >= pendingOf(a) ? b : a), []);
   const full = sumOf(counted);
   const all = sumOf(backlogs.flat());
@@ -107,64 +104,50 @@ function rowsOf(view: EngineView, queue: QueueState): number[] {
   return rows;
 }
 
-function countedOf(
-  { state }: EngineView,
-  row: number,
-  { pending, processing, from }: { pending: number; processing: number; from: number },
-): Counted {
+function aged({ state }: EngineView, row: number, counted: Counted): Aged {
+  const { pending, from } = counted;
   const oldestUs = pending === 0 ? Infinity : state.blocks.firstAtOrAfter(row, from)!.createdUs;
-  return { number: state.partitions.number.get(row), pending, processing, oldestUs };
-}
-
-function countSubscribed(view: EngineView, group: GroupState, row: number): Counted {
-  const { state } = view;
-  const cursorRow = state.cursors.find(row, group.number);
-  if (cursorRow !== 0) return countedOf(view, row, countUnsettled(view, { row, cursorRow, group }));
-  const tail = state.partitions.tail.get(row);
-  const from = group.isRegistered ? seedOfGroup(state, group, row) : tail;
-  return countedOf(view, row, {
-    pending: countWithoutCursor(state, row, from),
-    processing: 0,
-    from,
-  });
+  return { ...counted, row, oldestUs };
 }
 
 /**
  * Once the leader has done the work that is due, a cancelled job is pending only because of a lease. A copy for another
- * group is pending only in the cases of {@link mayCountCopy}.
+ * group is pending only as the head, beside cancelled jobs, or while one of the two groups has no cursor.
  */
 function checkSkipped(
   { state }: EngineView,
+  raw: RawCount,
   group: GroupState,
-  row: number,
-  pending: number,
+  { row, number, pending }: Aged,
 ): void {
-  const { partitions, handouts, cursors } = state;
-  const jobs = state.feature(Jobs);
-  const reservations = state.feature(Reservations);
-  const partition = partitions.number.get(row);
-  const hasCancelled = hasCancelledIn(state, row);
-  const hasCopies = !reservations.runsFrom(partition, 0).next().done;
-  if (!group.isRegistered || !(hasCancelled || hasCopies)) return;
-  if (hasCancelled && jobs.side.nextDeadlineUs <= state.nowUs) return;
-  const at = { group, row };
+  const { partitions, cursors, groups, nowUs } = state;
+  const { side } = state.feature(Jobs);
+  const [cancelled, copies] = [raw.cancelledIn(group.queue, row), raw.copiesIn(row)];
+  if (!group.isRegistered || cancelled.length + copies.size === 0) return;
+  if (cancelled.length > 0 && side.nextDeadlineUs <= nowUs) return;
+  const cursorRow = cursors.find(row, group.number);
+  const { handed, fresh } = raw.unsettled(group, row);
+  const isCancelled = (offset: number): boolean =>
+    cancelled.some(
+      (it) => it.first <= offset && offset <= it.last && (it.group ?? group.name) === group.name,
+    );
+  const mayCountCopy = (owner: number): boolean =>
+    cursorRow === 0
+      ? cursors.find(row, owner) === 0 || groups.get(owner)!.name === QUEUE_MODE_GROUP
+      : cancelled.length > 0;
+  const isHeld = (offset: number): boolean =>
+    (cursorRow !== 0 && cursors.deliveries.leaseExpiresUs.get(cursorRow) > nowUs) ||
+    (group.isPopMode && handed.has(offset) && raw.isHeld(handed.get(offset)!, nowUs)) ||
+    side.get(sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, number, offset)) !== undefined;
   const logStart = partitions.logStart.get(row);
-  const awaitsRecheck = (offset: number): boolean =>
-    jobs.side.get(sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partition, offset)) !==
-    undefined;
-  let [live, held] = [0, 0];
   // Hand-outs that retention has overtaken count until a sweep settles them.
-  for (let it = handouts.first(cursors.find(row, group.number)); it !== 0; it = handouts.next(it))
-    held += Number(handouts.offset.get(it) < logStart);
+  let [live, held] = [0, sum([...handed.keys()], (it) => Number(it < logStart))];
   for (let offset = logStart; offset < partitions.tail.get(row); offset += 1) {
-    if (!isAhead(state, at, offset)) continue;
-    const job = jobs.at(placeAt(state, row, offset));
-    const copy = reservations.foreignRunAt(partition, offset, group.number);
-    if (copy !== undefined)
-      held += Number(live + held === 0 || mayCountCopy(state, at, copy.group));
-    else if (!isCancelledAt(state, at, offset) || (job !== undefined && !isCancelledJob(job)))
-      live += 1;
-    else if (heldUntilUs(state, at, offset) > 0 || awaitsRecheck(offset)) held += 1;
+    if (offset < fresh && !handed.has(offset)) continue;
+    const owner = copies.get(offset) ?? group.number;
+    if (owner !== group.number) held += Number(live + held === 0 || mayCountCopy(owner));
+    else if (!isCancelled(offset)) live += 1;
+    else if (isHeld(offset)) held += 1;
   }
   assert(
     pending >= live && pending <= live + held,
@@ -173,14 +156,7 @@ function checkSkipped(
   );
 }
 
-/** Whether a copy for the group `owner` may count for another one, although it is not that group's next message. */
-function mayCountCopy(state: State, { group, row }: GroupAt, owner: number): boolean {
-  const { cursors, groups } = state;
-  if (cursors.find(row, group.number) !== 0) return hasCancelledIn(state, row);
-  return cursors.find(row, owner) === 0 || groups.get(owner)!.name === QUEUE_MODE_GROUP;
-}
-
-function sumOf(counted: readonly Counted[]): Record<string, number> {
+function sumOf(counted: readonly Aged[]): Record<string, number> {
   const oldestUs = counted.reduce((us, it) => Math.min(us, it.oldestUs), Infinity);
   const pending = sum(counted, (it) => it.pending);
   return {
@@ -194,49 +170,53 @@ function sumOf(counted: readonly Counted[]): Record<string, number> {
   };
 }
 
-function checkParents(
+function oldestBesideParents(
   view: EngineView,
+  raw: RawCount,
+  group: GroupState,
+  counted: readonly Aged[],
+): number {
+  const { blocks, cursors, handouts, partitions } = view.state;
+  const timeOf = ({ row, number, from, oldestUs }: Aged): number => {
+    if (oldestUs === Infinity) return Infinity;
+    const isSuspended = cursors.backoffUntilUs(cursors.find(row, group.number)) === SUSPENDED_US;
+    if (isSuspended && !isLastResuming(view, group, number)) return Infinity;
+    const { handed, fresh } = raw.unsettled(group, row);
+    const others = [...handed].filter(([, it]) => handouts.visibleUs.get(it) !== SUSPENDED_US);
+    if (others.length === handed.size) return oldestUs;
+    const offset = others.find(([it]) => it >= from)?.[0] ?? fresh;
+    return offset < partitions.tail.get(row) ? blocks.createdUs(row, offset) : Infinity;
+  };
+  return counted.reduce((us, it) => Math.min(us, timeOf(it)), Infinity);
+}
+
+function checkParents(
+  { nowUs }: EngineView,
   group: GroupState,
   totals: GroupTotals,
-  counted: readonly Counted[],
+  oldestUs: number,
 ): void {
-  const { state } = view;
-  const { cursors, handouts, partitions } = state;
-  let oldestUs = Infinity;
-  for (const { number, oldestUs: us } of counted) {
-    const row = partitions.numbers.get(number);
-    const cursorRow = cursors.find(row, group.number);
-    const isSuspended = cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
-    if (us === Infinity || (isSuspended && !isLastResuming(view, group, number))) continue;
-    const isParent = (offset: number): boolean => {
-      const handout = handouts.find(cursorRow, offset);
-      return handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US;
-    };
-    let ownUs = us;
-    if (cursorRow !== 0 && group.suspendedHandouts > 0) {
-      const tail = partitions.tail.get(row);
-      let offset = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(row));
-      while (offset < tail && (isParent(offset) || !isAhead(state, { group, row }, offset)))
-        offset += 1;
-      ownUs = offset === tail ? Infinity : state.blocks.createdUs(row, offset);
-    }
-    oldestUs = Math.min(oldestUs, ownUs);
-  }
   expectFields(
     { seconds: totals.lagWithoutParentsSeconds ?? totals.lagSeconds },
-    { seconds: ageSeconds(view, oldestUs) },
+    { seconds: Math.max(0, (nowUs - oldestUs) / 1_000_000) },
     `lag without parents of ${group.name} in ${group.queue.name}`,
   );
 }
 
 /** No parent waits any more, and the background work that frees this partition's cursor is due. */
-function isLastResuming(view: EngineView, group: GroupState, partition: number): boolean {
-  const { tenant, number } = group.queue;
-  const prefix = sideKey(tenant, SIDE.RESUME, number, partition);
-  return !mayHaveParents(view, group) && view.state.feature(Jobs).side.countOf(prefix) > 0;
+function isLastResuming({ state }: EngineView, group: GroupState, partition: number): boolean {
+  const { tenant, number, jobCount } = group.queue;
+  const { side, table } = state.feature(Jobs);
+  if (side.countOf(sideKey(tenant, SIDE.RESUME, number, partition)) === 0) return false;
+  if (group.isPopMode) return group.suspendedHandouts === 0;
+  for (const { key, value } of jobCount === 0 ? [] : table.rows()) {
+    const job = decodeJob(lastNumber(key), value);
+    if (job.state === 'waiting' && job.flags & JOB_FLAG.SUSPENDED) return false;
+  }
+  return true;
 }
 
-function checkStuck(view: EngineView, group: GroupState, counted: readonly Counted[]): void {
+function checkStuck(view: EngineView, group: GroupState, counted: readonly Aged[]): void {
   const expected = counted
     .filter(({ pending }) => pending > 0)
     .sort((a, b) => a.oldestUs - b.oldestUs || a.number - b.number)
@@ -248,25 +228,25 @@ function checkStuck(view: EngineView, group: GroupState, counted: readonly Count
   );
 }
 
-function checkCursors(view: EngineView, group: GroupState, rows: readonly number[]): void {
+function checkCursors(view: EngineView, group: GroupState, all: readonly Aged[]): void {
   const { cursors } = view.state;
   const [listed] = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
-  const own = rows.filter((row) => cursors.find(row, group.number) !== 0);
+  const own = all.filter(({ row }) => cursors.find(row, group.number) !== 0);
   if (own.length === 0 && listed === undefined) return;
-  const counted = sumOf(own.map((row) => countSubscribed(view, group, row)));
+  const counted = sumOf(own);
   const oldestUs = counted['oldestUs']!;
   const expected = {
     cursors: own.length,
     totalLag: counted['pending'],
     partitionsWithLag: counted['partitionsWithLag'],
     maxLagSeconds: oldestUs === 0 ? 0 : Math.max(0, (view.nowUs - oldestUs) / 1_000_000),
-    hasConsumed: own.some((row) => cursors.next.get(cursors.find(row, group.number)) > 0),
+    hasConsumed: own.some(({ row }) => cursors.next.get(cursors.find(row, group.number)) > 0),
   };
   const name = group.name === QUEUE_MODE_GROUP ? 'queue mode' : group.name;
   expectFields(listed ?? {}, expected, `listing of ${name} in ${group.queue.name}`);
   expectFields(
     { pending: listed!.totals?.pending ?? listed!.totalLag },
-    { pending: sum(rows, (row) => countSubscribed(view, group, row).pending) },
+    { pending: sum(all, (it) => it.pending) },
     `listed backlog of ${name} in ${group.queue.name}`,
   );
 }
