@@ -1,13 +1,14 @@
 // Pipelines against a naive model, which predicts every state, step, delivery and result, across restarts.
+// The rules leave two choices open: which parent of a deadlock fails, and the order of jobs that the same background work
+// puts into a partition. The model follows the engine there, after it has checked that the choice is allowed.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed } from '@queen-ts/engine';
-import { readDependencies, readJob, readJobPage } from '@queen-ts/engine/internal';
+import { readDependencies, readJobPage } from '@queen-ts/engine/internal';
 import {
   checkTotals,
   dump,
   EngineDriver,
-  isOpenState,
   jobsCommand,
   restoredFrom,
   setMode,
@@ -21,7 +22,7 @@ import { testSeed } from '../support/seeds.ts';
 const AT = { queue: 'q', group: 'g' };
 const PARTITIONS = ['a', 'b', 'c', 'd', 'e'];
 
-const isOpen = (job) => isOpenState(job.state);
+const isOpen = (job) => job.state === 'waiting';
 const hasFailed = (job) => !isOpen(job) && job.state !== 'completed';
 
 /**
@@ -38,6 +39,8 @@ class Run {
   /** By partition, the jobs whose messages are not settled. */
   readonly #lines = Object.fromEntries(PARTITIONS.map((it) => [it, []]));
   #count = 0;
+  /** How many comparisons have been made. */
+  #round = 0;
   #lastFollowUp = [];
 
   constructor(seed: number) {
@@ -110,22 +113,14 @@ class Run {
     action = this.#dice.pick(['step', 'step', 'completed', 'completed', 'dlq', 'failed']),
   ): void {
     const line = this.#lines[partition];
-    const free = this.#isPopMode
-      ? line.filter((it) => !it.waits)
-      : line.slice(0, 1).filter((it) => !it.waits);
+    const free = this.#reach(line);
     const [message] = this.#driver.pop({ ...AT, partition, batch: 1 }).messages;
-    // A claim holds back the waiting parents that it meets.
-    const before = message
-      ? line.slice(
-          0,
-          line.findIndex((it) => it.payload === message.data),
-        )
-      : line;
-    for (const it of this.#isPopMode ? before : before.slice(0, 1)) it.isReached ||= it.waits;
     expect(message === undefined, partition).toBe(free.length === 0);
     if (message === undefined) return this.#plan();
+    expect(free.map((it) => it.payload)).toContain(message.data);
     const job = free.find((it) => it.payload === message.data);
-    expect([job?.id, message.step ?? 0]).toEqual([job.id, job.step]);
+    expect(message.step ?? 0).toBe(job.step);
+    job.isReached = true;
     if (job.step > 0) {
       const { jobs } = completed(
         readDependencies(this.#driver.engine.view(0), job.id, undefined, job.step),
@@ -144,6 +139,20 @@ class Run {
     else this.#driver.ack([named], 'g');
     this.#plan();
     if (status !== 'failed') this.#end(job, status === 'dlq' ? 'failed' : 'completed');
+  }
+
+  /**
+   * A claim holds back the waiting parents that it meets. Returns the jobs that it may deliver: the head, or in pop mode
+   * one that the group has reached before, and only without those the next new one.
+   */
+  #reach(line) {
+    for (const it of this.#isPopMode ? line.filter((job) => !job.isReached) : line.slice(0, 1)) {
+      if (!it.waits) break;
+      it.isReached = true;
+    }
+    if (!this.#isPopMode) return line.slice(0, 1).filter((it) => !it.waits);
+    const again = line.filter((it) => it.isReached && !it.waits);
+    return again.length > 0 ? again : line.filter((it) => !it.isReached).slice(0, 1);
   }
 
   #holderOf({ receipt, lease }) {
@@ -239,18 +248,16 @@ class Run {
       hasFailedChild: false,
       stepMessage: undefined,
     });
-    if (!job.isHeld) this.#lines[job.partition].push(job);
+    if (!job.isHeld) this.#enter(job, false);
     if (job.isHeld || job.waits) job.blockers = job.needs;
     for (const it of job.waits ? job.needs : []) this.#reopen(it);
     return true;
   }
 
-  /** Background work retries the `descendants`. Until then, their failure may still stop a job that needs them too. */
+  /** Background work retries the `descendants`. Until then, their failure stops a job that needs them too. */
   #reopenDependents(job, descendants): void {
-    const isShownFailed = ({ id }) =>
-      completed(readJob(this.#driver.replica.view(0), id)).job.state === 'failed';
     for (const it of this.#jobs) {
-      if (it.needs.some((need) => descendants.includes(need)) && isShownFailed(it)) continue;
+      if (it.needs.some((need) => descendants.includes(need))) continue;
       const isCause = it.needs.includes(job) && (it.isHeld || it.hasFailedChild);
       if (isCause && !it.needs.some(hasFailed) && this.#reopen(it))
         this.#reopenDependents(it, descendants);
@@ -298,6 +305,11 @@ class Run {
     this.#jobs.push(job);
   }
 
+  /** @param isDirect whether its request appends it, and not background work. */
+  #enter(job, isDirect: boolean): void {
+    this.#lines[job.partition].push(Object.assign(job, { round: this.#round, isDirect }));
+  }
+
   #end(job, state: string): void {
     Object.assign(job, { state, waits: false });
     this.#lines[job.partition] = this.#lines[job.partition].filter((it) => it !== job);
@@ -306,8 +318,9 @@ class Run {
   /** Returns whether background work changes the job. */
   #advance(job): boolean {
     if (!isOpen(job) || !(job.isHeld || job.waits)) return false;
-    // A parent that is about to fail waits again if its child was retried. It may learn that only when it is reached.
-    if (job.hasFailedChild && !job.needs.some(hasFailed) && (job.isReached || job.isShownFree))
+    // A parent that is about to fail waits again if its child was retried. It learns that when it is reached, or another child ends.
+    const isDue = job.isReached || !job.blockers.every(isOpen);
+    if (job.hasFailedChild && !job.needs.some(hasFailed) && isDue)
       Object.assign(job, { hasFailedChild: false, blockers: job.needs });
     const hasFailure = !job.isTolerant && job.blockers.some(hasFailed);
     job.blockers = job.blockers.filter(isOpen);
@@ -317,7 +330,7 @@ class Run {
     if (job.hasFailedChild ? job.isReached : hasFailure) this.#end(job, 'failed');
     else if (job.blockers.length > 0 || job.hasFailedChild) return false;
     else {
-      if (job.isHeld) this.#lines[job.partition].push(job);
+      if (job.isHeld) this.#enter(job, job.needs.length === 0);
       Object.assign(job, { isHeld: false, waits: false });
     }
     return true;
@@ -334,11 +347,6 @@ class Run {
       own.hasFailedChild = true;
       this.#end(own, 'failed');
     }
-    for (const { job, waitingFor } of jobs)
-      this.#jobs.find(({ id }) => id === job.id).isShownFree = waitingFor === undefined;
-    // In pop mode a claim may also look beyond the message that it takes.
-    for (const { job } of this.#isPopMode ? jobs : [])
-      this.#jobs.find(({ id }) => id === job.id).isReached ||= job.state === 'failed';
     while (this.#jobs.some((it) => this.#advance(it)));
     const shown = jobs.map(({ job, waitingFor, parent }) =>
       [job.id, job.state, job.step, waitingFor, parent].join(),
@@ -352,8 +360,17 @@ class Run {
     );
     // Jobs that enter a partition in the same background work may do so in any order.
     const offsets = new Map(jobs.map(({ job }) => [job.id, job.places[0]?.offset]));
-    for (const line of Object.values(this.#lines))
+    const orderOf = (line) =>
+      [
+        line.map(({ round }) => round),
+        line.filter(({ isDirect }) => isDirect).map(({ id }) => id),
+      ].join();
+    for (const line of Object.values(this.#lines)) {
+      const expected = orderOf(line);
       line.sort((a, b) => offsets.get(a.id) - offsets.get(b.id));
+      expect(orderOf(line), `the order in a partition at ${when}`).toBe(expected);
+    }
+    this.#round += 1;
   }
 
   /** Plans all steps of a command, and then the background work. Returns the last outcome. */
