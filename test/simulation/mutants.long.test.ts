@@ -77,6 +77,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'skip-read-barrier': [20275, 'I7 no answer from old state'],
   'snapshot-omits-last-entry': [20291, 'I1 nothing acknowledged is lost'],
   'staged-not-synced': [219, 'only faults damage segments'],
+  'step-loses-children': [263, 'which no step has named'],
   'swallow-write-error': [11, 'I1 nothing acknowledged is lost'],
   'totals-count-blocks': [20291, 'totals equal a full count'],
   'truncate-always': [167, 'I1 nothing acknowledged is lost'],

@@ -3,10 +3,10 @@
 
 import { completed } from '@queen-ts/engine';
 import { readJobsById } from '@queen-ts/engine/internal';
-import { isOpenState } from '@queen-ts/engine/testing';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
+import { isOpenState } from '../mixed/scene.ts';
 import type { JobItem } from '../neighbours/user.ts';
 import type { Facts, Invariant } from './invariant.ts';
 

@@ -4,8 +4,6 @@ import { readJobsById } from '@queen-ts/engine/internal';
 import {
   decodeJob,
   decodeChange,
-  isHeldJob,
-  isOpenState,
   isSuspended,
   jobsCommand,
   lastNumber,
@@ -17,7 +15,7 @@ import { EFFECT } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { jobIdIn, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { FOLLOWED_KEY, MixedPipelines, PIPELINES } from './pipelines.ts';
-import { GROUP, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
+import { GROUP, isOpenState, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 import { accessOf } from './subjects.ts';
 
@@ -38,6 +36,10 @@ export class MixedJobs {
   /** The committed records by serial, and the ids of those that were ever completed. */
   readonly #records = new Map<number, Job>();
   readonly #completed = new Set<string>();
+  /** By id, the time of the entry that has stored a job. */
+  readonly #storedUs = new Map<string, number>();
+  /** The ids for which a cancellation was sent. */
+  readonly #cancelsSent = new Set<string>();
   readonly #sweeps = new Set<string>();
   /** By id, the group that must not get a job, also when its record is gone. Undefined stands for all. */
   readonly #cancelled = new Map<string, string | undefined>();
@@ -96,8 +98,12 @@ export class MixedJobs {
         return isHeld ? `${lease.leaseId.join()} ${partition}` : [];
       });
     const before = state === 'running' ? leases() : [];
+    this.#cancelsSent.add(id);
     const outcome = yield* submit({ kind: 'changeJob', id, action: 'cancel', force });
-    if (!force || outcome?.kind !== 'changeJob' || outcome.state !== 'cancelled') return;
+    if (outcome?.kind !== 'changeJob') return;
+    if (outcome.state === 'waiting' || (outcome.state === 'cancelled' && !this.#cancelled.has(id)))
+      host.violate('a cancelled job never runs', `the cancellation of job ${id} is not stored`);
+    if (!force || outcome.state !== 'cancelled') return;
     host.count('jobForced');
     if (leases().some((it) => before.includes(it)))
       host.violate('a forced cancellation ends its lease', `job ${id} is still held`);
@@ -216,6 +222,7 @@ export class MixedJobs {
     if (job !== undefined && job.tenant !== TENANT) return;
     if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
     if (job === undefined) return void this.#records.delete(serial);
+    if (!this.#storedUs.has(job.id)) this.#storedUs.set(job.id, nowUs);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);
     if (problem !== undefined) this.#violate(job, problem);
     const early = this.pipelines.problemOfChange(this.#records.get(serial), job);
@@ -262,11 +269,14 @@ export class MixedJobs {
     )
       return 'has the key of an open job';
     if (job.enteredUs > 0 && !old?.enteredUs) {
-      if (nowUs < job.submittedUs + delayMs * 1000) return 'starts before its delay is over';
+      if (delayMs > 0 && nowUs < this.#storedUs.get(job.id)! + delayMs * 1000)
+        return 'starts before its delay is over';
       if (!dependsOn.every((it) => this.#completed.has(it)))
         return 'starts before its dependencies';
       if (dependsOn.length > 0) host.count('jobReleased');
     }
+    if (job.state === 'cancelled' && job.parent === 0 && !this.#cancelsSent.has(job.id))
+      return 'was cancelled by nobody';
     if (job.state === 'erased' && (job.result ?? job.progress)) return 'keeps its data';
     if (job.state !== 'completed') return undefined;
     host.count('jobCompleted');
@@ -302,7 +312,8 @@ export class MixedJobs {
       it.partition === partition && it.offset >= leaseFrom && it.offset < leaseToExclusive;
     for (const job of this.#records.values()) {
       const { serial, state, group: wanted = name, places } = job;
-      if (isSuspended(job) && wanted === name && places.some(isLeased))
+      const waits = isSuspended(job) || (isOpenState(state) && this.pipelines.awaitedBy(job.id));
+      if (waits && wanted === name && places.some(isLeased))
         this.#scene.host.violate(PIPELINES, `${name} gets the waiting job ${job.id}`);
       if (isOpenState(state) && wanted === name && places.slice(1).some(isLeased))
         deliveredCopies.set(serial, [...(deliveredCopies.get(serial) ?? []), partition]);
@@ -350,6 +361,11 @@ export class MixedJobs {
       `the ${state} job ${id} of ${group} at ${JSON.stringify(places)} ${problem}`,
     );
   }
+}
+
+/** Whether it waits outside its partition. */
+function isHeldJob({ state, places }: Job): boolean {
+  return state === 'waiting' && places[0]?.partition === 0;
 }
 
 function follows(job: Job, other: Job): boolean {

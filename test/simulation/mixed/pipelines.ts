@@ -1,11 +1,11 @@
 // Workers that end steps with children, operators who retry, and the properties of parents.
 
-import { isOpenState, isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
+import { isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
 import type { Job } from '@queen-ts/engine/testing';
 import type { PopOutcome } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { settle } from './consumers.ts';
-import { ENTITIES, GROUP, submit } from './scene.ts';
+import { ENTITIES, GROUP, isOpenState, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
 export const PIPELINES = 'a parent runs its next step once, after its children';
@@ -20,6 +20,11 @@ type Item = Readonly<Record<'id' | 'queue' | 'partition' | 'group', string>> & {
   readonly dependsOn: readonly string[];
 };
 
+interface Step {
+  readonly children: readonly string[];
+  readonly continues: boolean;
+}
+
 /** What the checks of jobs know. */
 interface Known {
   readonly records: ReadonlyMap<number, Job>;
@@ -30,8 +35,10 @@ interface Known {
 export class MixedPipelines {
   readonly #scene: Scene;
   readonly #known: Known;
-  /** By the id of a child, the request that has named it. */
-  readonly #steps = new Map<string, { children: string[]; continues: boolean }>();
+  /** By the id of a job, the requests that were sent to end one of its steps. */
+  readonly #steps = new Map<string, Step[]>();
+  /** By the id of a job, the request that has ended its latest step. */
+  readonly #latest = new Map<string, Step>();
   /** By the serial of a parent and its step, the children that were stored. */
   readonly #stored = new Map<string, string[]>();
 
@@ -39,6 +46,7 @@ export class MixedPipelines {
   readonly #ended = new Set<string>();
   /** The partition of each submit with `followUp`, by its id. A job's key cannot tell these, because a replay may take it away. */
   readonly #followUps = new Map<string, string>();
+  #childCount = 0;
 
   constructor(scene: Scene, known: Known) {
     this.#scene = scene;
@@ -68,7 +76,7 @@ export class MixedPipelines {
     if (host.clusterVersion() < SINCE_VERSION.pipelines) return;
     const failed = [...this.#known.records.values()].filter(({ state }) => state === 'failed');
     // More would outlast the time that a run has to finish, because ordered pipelines wait for each other.
-    if (this.#steps.size > CHILDREN_MAX) return;
+    if (this.#childCount > CHILDREN_MAX) return;
     if (failed.length > 0 && dice.chance(0.5)) return yield* this.#retry(dice.pick(failed));
     const parent = this.#item(dice.pick(ENTITIES));
     const followUp = dice.chance(0.15) && { key: FOLLOWED_KEY, followUp: true };
@@ -112,10 +120,13 @@ export class MixedPipelines {
       items.push(this.#item(dice.pick(partitions), dependsOn));
     }
     const sent = { children: items.map((it) => it.id), continues: dice.chance(0.3) };
-    for (const it of items) this.#steps.set(it.id, sent);
+    this.#steps.set(id, [...(this.#steps.get(id) ?? []), sent]);
+    this.#childCount += items.length;
     const step = { id, leaseId, state: '1', progress: undefined, continues: sent.continues };
     for (let left = 2; left > 0; left -= 1) {
       const outcome = yield* submit({ ...jobsCommand(items, scene.mint(4)), step });
+      if (outcome?.kind === 'jobs' && !this.#latest.has(id))
+        scene.host.violate(PIPELINES, `job ${id} has not ended the step that was acknowledged`);
       if (outcome !== undefined && dice.chance(0.8)) break;
     }
     return items;
@@ -136,15 +147,25 @@ export class MixedPipelines {
     }
     if (old === undefined || job.step === 0) return undefined;
     const children = this.#stored.get(`${job.serial} ${job.step - 1}`) ?? [];
-    const sent = this.#steps.get(children[0] ?? '');
-    if (children.join() !== (sent?.children.join() ?? ''))
-      return `has the children ${children.join()}`;
-    if (job.step !== old.step && (job.step !== old.step + 1 || isSuspended(old)))
-      return `goes from step ${old.step} to ${job.step}`;
-    if (!isSuspended(old) || isSuspended(job) || !isOpenState(job.state)) return undefined;
-    const ended = sent?.continues ? this.#ended : this.#known.completed;
-    const early = children.find((id) => !ended.has(id));
-    if (children.length > 0) this.#scene.host.count('jobStepResumed');
+    if (job.step !== old.step) {
+      if (job.step !== old.step + 1 || isSuspended(old) || this.awaitedBy(job.id))
+        return `goes from step ${old.step} to ${job.step}`;
+      const sent = this.#steps.get(job.id)?.find((it) => it.children.join() === children.join());
+      if (sent === undefined)
+        return `has the children [${children.join()}], which no step has named`;
+      this.#latest.set(job.id, sent);
+    }
+    if (isSuspended(job) || !(isOpenState(job.state) || job.state === 'completed'))
+      return undefined;
+    if (isSuspended(old) && children.length > 0) this.#scene.host.count('jobStepResumed');
+    const early = this.awaitedBy(job.id);
     return early && `goes on before its child ${early}`;
+  }
+
+  /** A child for which a job must still wait, by the request that has ended its step. */
+  awaitedBy(id: string): string | undefined {
+    const sent = this.#latest.get(id);
+    const ended = sent?.continues ? this.#ended : this.#known.completed;
+    return sent?.children.find((it) => !ended.has(it));
   }
 }

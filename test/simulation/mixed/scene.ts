@@ -37,6 +37,11 @@ export function resultOf(value: number): string {
   return value % 3 === 0 ? `${value}.${'0'.repeat(80)}` : String(value);
 }
 
+/** Whether a job has yet to end. The checks do not ask the engine's function of this name. */
+export function isOpenState(state: string): boolean {
+  return state === 'waiting' || state === 'running';
+}
+
 /** The error text of a `dlq` ack. */
 export const REJECTED = 'rejected';
 

@@ -92,6 +92,11 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     ),
   },
   {
+    name: 'step-loses-children',
+    what: 'a step ends without the children that it names',
+    install: changing((it) => (it.kind === 'jobs' && it.step ? { ...it, items: [] } : it)),
+  },
+  {
     name: 'history-skips-block',
     what: 'a route leaves out the first block of each stretch of history',
     install: () =>
