@@ -7,26 +7,7 @@ import { CURRENT, recordingsOf, RELEASES } from '../upgrade/releases.ts';
 import { exportsOf } from '../upgrade/surface/exports.ts';
 
 /** The public names that the next release adds, by entry point. */
-const ADDED: Record<string, string[]> = {
-  client: [
-    'Child',
-    'ChildError',
-    'JobRemovalOptions',
-    'PauseKeyError',
-    'Pool',
-    'PoolDefinition',
-    'PoolKey',
-    'PoolKeyDetail',
-    'PoolKeyList',
-    'PoolKeyPause',
-    'PoolList',
-    'PoolOverride',
-    'PoolOverrideList',
-    'StateBudget',
-    'StepEnd',
-    'WaitForOptions',
-  ],
-};
+const ADDED: Record<string, string[]> = {};
 
 const ENTRY_POINTS = [
   // The console exports a page, and only the server uses the Kafka package.

@@ -7,7 +7,8 @@ import { readToolOptions } from '@queen-ts/bench/tool-options';
 import { setUpRelease } from './build-release.ts';
 import { SIZES } from './frozen/deployment.ts';
 import { freeze } from './frozen/freeze.ts';
-import { clusterVersionOf, recordingsOf, RELEASES } from './releases.ts';
+import { freezeMigration } from './frozen/migration/directories.ts';
+import { clusterVersionOf, LAST_WITH_OLD_WRITERS, recordingsOf, RELEASES } from './releases.ts';
 import { isPromised, readSurface } from './surface/surface.ts';
 
 const commit = readToolOptions(
@@ -33,6 +34,8 @@ for (const [name, size] of SIZES) {
     freeze({ checkout, size, clusterVersion: clusterVersionOf(commit) }, join(folder, name)),
   );
 }
+if (commit === LAST_WITH_OLD_WRITERS)
+  await record('migration', () => freezeMigration(checkout, join(folder, 'migration')));
 
 async function promisedSurface(): Promise<object> {
   const surface = await readSurface(checkout);

@@ -1,5 +1,5 @@
-// The current build goes on with the routes, presets, conditional appends, jobs, keys and Kafka groups that a release
-// recorded: from its data directories, from its backups, and on its standby.
+// The current build goes on with the routes, presets, conditional appends, jobs, pipelines, pools, keys and Kafka groups
+// that a release recorded: from its data directories, from its backups, and on its standby.
 
 import { rm } from 'node:fs/promises';
 import { JWT_ENV, sign } from '@queen-ts/server/testing';
@@ -27,8 +27,9 @@ import {
   statusesOf,
 } from './frozen/version-6/checks.ts';
 import { expectCut } from './frozen/version-6/generations.ts';
-import { expectGroups } from './frozen/version-6/kafka-groups.ts';
-import { BUILT_RELEASES, clusterVersionOf, RELEASES } from './releases.ts';
+import { expectGroups, expectKeptPartition } from './frozen/version-6/kafka-groups.ts';
+import { expectFinished, expectHeld } from './frozen/version-7/checks.ts';
+import { BUILT_RELEASES, clusterVersionOf, RELEASES, runsCostlyCases } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
 const FORTY_DAYS_MS = 40 * 86_400_000;
@@ -42,7 +43,8 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
   const single = readRecording(commit, 'single-node');
   const { path, frozenAtMs, reads, moments = [], cuts = [] } = single;
 
-  it.each(SIZES)('goes on from its %s directories', async (name, size) => {
+  const sizes = SIZES.filter(([, size]) => size === 1 || runsCostlyCases(commit));
+  it.each(sizes)('goes on from its %s directories', async (name, size) => {
     const recording = readRecording(commit, name);
     const deployment = await create(size);
     await deployment.unpack(`${recording.path}.tar.gz`);
@@ -83,6 +85,8 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
         await expectToGoOn(standby, single, frozenAtMs + 300_000);
       },
     );
+
+  if (!runsCostlyCases(commit)) return;
 
   it('is on a standby of three nodes that is promoted without its source', async () => {
     const cluster = readRecording(commit, 'cluster');
@@ -145,7 +149,7 @@ async function promote({ nodes }: Deployment): Promise<void> {
  */
 async function expectToGoOn(
   deployment: Deployment,
-  { version5 = [], version6 = [], cuts = [] }: Pick<Recording, 'version5' | 'version6' | 'cuts'>,
+  { version5 = [], version6 = [], version7 = [], cuts = [] }: Partial<Recording>,
   nowMs: number,
 ): Promise<void> {
   const { client } = deployment.nodes[0]!;
@@ -155,16 +159,20 @@ async function expectToGoOn(
   if (version6.length > 0) {
     await deployment.start(clockAt(nowMs), true);
     for (const { groups } of version6) await expectGroups(await deployment.connectKafka(), groups);
+    for (const { kept } of version7)
+      await expectKeptPartition(await deployment.connectKafka(), kept);
     await deployment.kill();
   }
   await deployment.start({ ...clockAt(nowMs), ...JWT_ENV });
   await each(version5, expectKeys, expectStalledRoute, expectWaits, expectConditions);
   await each(version6, expectRightAfter);
+  await each(version7, expectHeld);
   await deployment.kill();
   await deployment.start(clockAt(nowMs + 2 * HOUR_SECONDS * 1000));
   await each(version5, expectRoutes, expectPresets, expectJobs);
   if (version6.length === 0) return;
   await each(version6, expectLater);
+  await each(version7, expectFinished);
   await expectCut(client, cuts[0]!);
   await deployment.kill();
   await deployment.start({ ...clockAt(nowMs + FORTY_DAYS_MS), RETENTION_INTERVAL: '100' });
@@ -213,7 +221,7 @@ async function expectStalledRoute(client: HttpClient, { namespace }: Version5Sta
   const stall = async () => (await queen.admin.getQueue('copy')).route?.stalled;
   await expect.poll(stall, POLL).toContain('quota');
   expect(await queen.admin.getQueueDepth('copy')).toMatchObject({ pending: 1 });
-  await setQuota(client, namespace, 1_000_000);
+  await setQuota(client, `${namespace}-tenant`, { maxBytes: 1_000_000 });
   await queen.queue('source').send({ n: 4 });
   const copies = await takeUntil(queen.queue('copy'), ({ n }) => n === 4);
   expect(copies).toMatchObject([1, 2, 3, 4].map((n) => ({ n })));

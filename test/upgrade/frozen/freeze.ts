@@ -30,9 +30,13 @@ import { populateTenantJobs } from './version-6/jobs.ts';
 import { GROUP_SETTINGS } from './version-6/kafka-groups.ts';
 import { populateVersion6 } from './version-6/populate.ts';
 import type { Version6State } from './version-6/populate.ts';
+import { populateScoped, populateVersion7 } from './version-7/populate.ts';
+import type { Version7State } from './version-7/populate.ts';
 
 const DEADLINE_MS = 120_000;
-const FREQUENT_CHECKPOINTS = {
+
+/** The settings of a node that soon cuts its log. */
+export const FREQUENT_CHECKPOINTS = {
   QUEEN_RAFT_DURABLE_EVERY_BYTES: '65536',
   QUEEN_RAFT_PURGE_HOLD_S: '0',
   RETENTION_INTERVAL: '100',
@@ -51,6 +55,8 @@ export interface Recording {
   readonly version5?: readonly Version5State[];
   /** From cluster version 6 on. */
   readonly version6?: readonly Version6State[];
+  /** From cluster version 7 on. */
+  readonly version7?: readonly Version7State[];
   /** Where the nodes left their former source, and where their standby left them. From cluster version 6 on. */
   readonly cuts?: readonly Cut[];
   /** The moments of the continuous backup, oldest first. For a single node, from cluster version 4 on. */
@@ -59,7 +65,7 @@ export interface Recording {
 
 /** What a node held at one moment. */
 type Stored = Required<Pick<Recording, 'reads' | 'topics' | 'transactions'>> &
-  Pick<Recording, 'version5' | 'version6'>;
+  Pick<Recording, 'version5' | 'version6' | 'version7'>;
 
 /** What is recorded. */
 interface Subject {
@@ -89,6 +95,7 @@ export async function freeze(
     const transactions: OpenTransaction[] = [];
     const version5: Version5State[] = [];
     const version6: Version6State[] = [];
+    const version7: Version7State[] = [];
     const cuts: Cut[] = [];
     const hasKafka = clusterVersion >= 3;
     let settings: Record<string, string> = { ...FREQUENT_CHECKPOINTS, ...SOURCE_SETTINGS };
@@ -105,11 +112,17 @@ export async function freeze(
         await restart(JWT_ENV);
         const secrets = await populateAuthenticated(place);
         const tenantJob = clusterVersion >= 6 && (await populateTenantJobs(place));
+        const scoped = clusterVersion >= 7 && (await populateScoped(place, secrets));
         await restart();
         if (tenantJob) {
           const { reads, ...held } = await populateVersion6(place, await deployment.connectKafka());
           features.push(...reads);
           version6.push({ ...held, tenantJob });
+        }
+        if (scoped) {
+          const { reads, ...held } = await populateVersion7(place, await deployment.connectKafka());
+          features.push(...reads);
+          version7.push({ ...held, scoped });
         }
         const { jobs, reads } = await populateVersion5(place);
         features.push(...reads);
@@ -139,6 +152,7 @@ export async function freeze(
         transactions: [...transactions],
         version5: [...version5],
         version6: [...version6],
+        version7: [...version7],
       };
     };
     if (clusterVersion >= 6) cuts.push(await descend(deployment, checkout));
@@ -194,7 +208,11 @@ export async function freeze(
 }
 
 /** Grows the log until every node has moved all that is in it now to segments, or archived it and purged some records. */
-async function cutLog(nodes: readonly MemberProcess[], hasSegments: boolean): Promise<void> {
+export async function cutLog(
+  nodes: readonly MemberProcess[],
+  hasSegments: boolean,
+  queue = 'archived',
+): Promise<void> {
   const { lastLogIndex } = await logStatus(nodes[0]!);
   const isPurged = async (node: MemberProcess): Promise<boolean> =>
     (await logStatus(node)).firstLogIndex > lastLogIndex &&
@@ -203,7 +221,7 @@ async function cutLog(nodes: readonly MemberProcess[], hasSegments: boolean): Pr
       : (await metric(node, 'queen_raft_archive_purged_records_total')) > 0);
   let round = 0;
   const attempt = async (): Promise<boolean> => {
-    await growLog(nodes[0]!.client, round++);
+    await growLog(nodes[0]!.client, queue, round++);
     // The sweeper runs every 30 s and needs 8 MiB of dead records; more only enlarges the recording.
     await new Promise((resolve) => setTimeout(resolve, 500));
     return (await Promise.all(nodes.map(isPurged))).every(Boolean);

@@ -48,8 +48,8 @@ export async function populate(client: HttpClient, namespace: string): Promise<C
  * Grows the log with data that is deleted at once, so that checkpoints are taken and the archive
  * is purged. Every other record also has a retained message, so it loses only some of its chunks.
  */
-export async function growLog(client: HttpClient, round: number): Promise<void> {
-  const retained = round % 2 === 0 ? items('archived', `round-${round}`, 1) : [];
+export async function growLog(client: HttpClient, queue: string, round: number): Promise<void> {
+  const retained = round % 2 === 0 ? items(queue, `round-${round}`, 1) : [];
   await client.push([...retained, { queue: 'scratch', payload: FILLER }]);
   await client.deleteQueue('scratch');
 }

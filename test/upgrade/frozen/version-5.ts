@@ -87,14 +87,10 @@ export async function populateAuthenticated(place: Place): Promise<Version5State
   return { ...tokens, app: app.secret, old: rotated.secret, new: secret, revoked: revoked.secret };
 }
 
-/** Sets the quota of the tenant whose route is part way. */
-export async function setQuota(
-  client: HttpClient,
-  namespace: string,
-  maxBytes: number,
-): Promise<void> {
+/** Sets the quota of a tenant, on nodes with authentication. */
+export async function setQuota(client: HttpClient, tenant: string, limits: object): Promise<void> {
   const { status, text } = await client.request('POST', '/api/v1/resources/quota', {
-    body: JSON.stringify({ tenant: `${namespace}-tenant`, maxBytes }),
+    body: JSON.stringify({ tenant, ...limits }),
     headers: { authorization: `Bearer ${await sign({ role: 'admin' })}` },
   });
   assert.equal(status, 200, text);
@@ -107,7 +103,7 @@ async function stalledRoute(place: Place): Promise<void> {
   await using queen = await connect(place, token);
   await queen.queue('source').create();
   await queen.queue('copy').config({ from: 'source' }).create();
-  await setQuota(client, namespace, 150_000);
+  await setQuota(client, `${namespace}-tenant`, { maxBytes: 150_000 });
   for (const n of [1, 2, 3])
     await queen.queue('source').send({ n, filling: 'x'.repeat(n === 2 ? 100_000 : 0) });
   await eventually(

@@ -74,7 +74,7 @@ export async function expectRightAfter(client: HttpClient, state: Version6State)
     abandoned: { state: 'removed' },
     received: { state: 'running' },
     filtered: WAITING,
-    fanOut: { state: 'running' },
+    ...('fanOut' in otherJobs && { fanOut: { state: 'running' } }),
     ...(namespace === 'checkpoint' && { lost: { state: 'completed', resultLost: true } }),
   });
 
@@ -128,13 +128,18 @@ export async function expectLater(client: HttpClient, state: Version6State): Pro
     expect(await queen.job(state.otherJobs[name]!).result()).toBe(name);
     await worker.close();
   }
+  if ('fanOut' in state.otherJobs) await expectFanOut(queen, state);
+  await expectRoutes(client, queen, state);
+}
+
+/** Only the recording of 0.5.0 names its fan-out. */
+async function expectFanOut(queen: Queen, state: Version6State): Promise<void> {
   const worker = queen
     .queue(`${state.namespace}.pages`)
     .group(GROUP)
     .consumeChildren(() => {});
   expect(await queen.job(state.otherJobs['fanOut']!).result()).toMatchObject({ completed: 2 });
   await worker.close();
-  await expectRoutes(client, queen, state);
 }
 
 /** Each open job runs once, and no other. A seek brings no cancelled job back. */

@@ -151,8 +151,9 @@ export async function populateOtherJobs(place: Place): Promise<Record<string, st
   await client.deleteQueue(`${namespace}.abandoned`);
   await eventually('an end', async () => (await queen.job(expired).status()).state === 'expired');
   await client.configure(`${namespace}.expired`, { maxWaitTimeSeconds: 0 });
-  const fanOut = (await queue('pages').submitFanOut([1, 2])).id;
-  return { expired, received, filtered, abandoned, fanOut };
+  // Only its messages are read back, so that no check needs the SDK's fan-outs.
+  await queue('pages').submitFanOut([1, 2]);
+  return { expired, received, filtered, abandoned };
 }
 
 /** Stores a job whose worker has promised a result and sent none. That takes a minute. */

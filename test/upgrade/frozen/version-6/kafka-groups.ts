@@ -65,6 +65,39 @@ export async function expectGroups(kafka: RawClient, groups: KafkaGroups): Promi
   assert.deepEqual([errorCode, assignment?.topicPartitions ?? []], [0, []]);
 }
 
+/** A member of the consumer protocol that got a new epoch, and has kept its partition of `topic`. */
+export interface KeptPartition {
+  readonly topic: string;
+  /** With the earlier epoch. */
+  readonly claim: GroupMember['claim'];
+}
+
+/** The member subscribes to a second topic. From cluster version 7 on, the group stores since when it has had the first. */
+export async function populateKeptPartition(
+  http: HttpClient,
+  kafka: RawClient,
+  namespace: string,
+): Promise<KeptPartition> {
+  const [topic, added] = [`${namespace}.grouped`, `${namespace}.added`];
+  await http.configure(added, { kafkaPartitions: 1 });
+  const member = new GroupMember(kafka, `${namespace}.kept`, topic);
+  Object.assign(member.claim, { memberId: 'first', generationId: 0 });
+  await heartbeat(member, (await heartbeat(member, joinOf(topic))).assignment!);
+  const claim = { ...member.claim };
+  const { assignment } = await heartbeat(member, { subscribedTopicNames: [topic, added] });
+  assert.equal((await heartbeat(member, assignment!)).errorCode, 0);
+  assert.ok(member.claim.generationId > claim.generationId);
+  return { topic, claim };
+}
+
+/** A commit with the earlier epoch is accepted. */
+export async function expectKeptPartition(kafka: RawClient, kept: KeptPartition): Promise<void> {
+  const member = new GroupMember(kafka, kept.claim.groupId, kept.topic);
+  Object.assign(member.claim, kept.claim);
+  assert.equal(await member.commit(2), 0);
+  assert.equal(await member.committed(), 2);
+}
+
 function joinOf(topic: string): object {
   return { rebalanceTimeoutMs: 60_000, subscribedTopicNames: [topic], topicPartitions: [] };
 }

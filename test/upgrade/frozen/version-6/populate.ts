@@ -52,8 +52,7 @@ export async function populateVersion6(
       { path: `/api/v1/jobs/${delayed}?payload=true` },
       { path: `/api/v1/jobs/${waiting}?payload=true` },
       { path: `/api/v1/jobs/${released}/results` },
-      { path: `/api/v1/kv/queen-jobs/${waiting}` },
-      { path: `/api/v1/kv/queen-jobs/${adopted}` },
+      { path: `/api/v1/jobs/${adopted}?payload=true` },
     ]),
   ];
   const feedFrom = await routes(place);
