@@ -26,7 +26,7 @@ export const ORIGINS = {
 };
 
 /** The queue that the release fills while it is held at version 3. */
-export const HELD_QUEUE = 'held';
+const HELD_QUEUE = 'held';
 
 /** The release has run for less than this after the older recording. */
 export const RUN_MS_MAX = 240_000;
