@@ -1,11 +1,12 @@
-// Every route works wherever a request can arrive, and every read gives the same after a restore.
+// Every route gives the same response wherever a request can arrive, and every read gives the same after a restore.
 
 import { createTestBroker } from '@queen-ts/server/test-broker';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
 import { restoredBroker } from '../support/restored-broker.ts';
 import { untilStateIsServed } from '../support/state-sample.ts';
-import { createData, READS, tenantSender, withoutAges, WRITES } from './every-route.ts';
+import { createData, READS, tenantSender, withoutAges } from './every-route.ts';
+import { responsesOf } from './responses.ts';
 
 const ENV = {
   QUEEN_TENANCY_HEADER: 'true',
@@ -15,29 +16,17 @@ const ENV = {
 
 const fetchAt = (url) => (path, init) => fetch(url + path, init);
 
-/** Reads share their data; each write gets its own, as a tenant of its own. */
-async function expectEveryRouteToWork(fetchPath) {
-  const expectSuccess = async (send, name, call) => {
-    const { status, text } = await send(call);
-    expect(status, `${name}: ${text}`).toBeLessThan(300);
-    expect(text, name).not.toContain('"success":false');
-  };
-  const reader = tenantSender(fetchPath, 0);
-  const ids = await createData(reader);
-  for (const { name, callOf } of READS) await expectSuccess(reader, name, callOf(ids));
-  await Promise.all(
-    WRITES.map(async ({ name, callOf }, i) => {
-      const send = tenantSender(fetchPath, i + 1);
-      await expectSuccess(send, name, callOf(await createData(send)));
-    }),
-  );
-}
-
-it('every route works in the test broker', async () => {
-  const broker = await createTestBroker({ env: ENV });
-  onTestFinished(() => broker.close());
-  await expectEveryRouteToWork(broker.fetch);
+/** Those of a single node without threads, where no codec lies between a route and the engine. */
+let expected: Record<string, string>;
+beforeAll(async () => {
+  await using broker = await createTestBroker({ env: ENV });
+  expected = await responsesOf(broker.fetch, 0);
 });
+
+async function expectSameResponses(url: string, firstTenant: number) {
+  const responses = await responsesOf(fetchAt(url), firstTenant);
+  for (const name of Object.keys(expected)) expect.soft(responses[name], name).toBe(expected[name]);
+}
 
 describe('a cluster with worker threads', () => {
   let cluster: MemberCluster;
@@ -50,8 +39,15 @@ describe('a cluster with worker threads', () => {
   });
   afterAll(() => cluster.dispose());
 
-  it('serves every route through a follower', async () => {
-    await expectEveryRouteToWork(fetchAt(cluster.urls.find((url) => url !== leader.url)));
+  it('gives the same responses through a follower', async () => {
+    await expectSameResponses(
+      cluster.urls.find((url) => url !== leader.url),
+      0,
+    );
+  });
+
+  it('gives the same responses at the leader', async () => {
+    await expectSameResponses(leader.url, 2000);
   });
 
   it('has the data of every feature after a backup and a restore', async () => {

@@ -37,6 +37,7 @@ test.runIf(USES_POSTGRES)(
       ...JWT_ENV,
       JWT_SKIP_PATHS: '/health,/metrics/prometheus,/api/v1/raft/status,/api/v1/system/raft/',
       QUEEN_CORS_ORIGINS: api,
+      QUEEN_HTTP_WORKERS: '2',
     };
     const cluster = stack.adopt(await MemberCluster.found({ size: 3, environment }), (it) =>
       it.dispose(),

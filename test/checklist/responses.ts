@@ -1,0 +1,104 @@
+// The responses of every route at one node, in a form that can be compared with those of another cluster.
+
+import { vi } from 'vitest';
+import { createData, READS, tenantSender, withoutAges, WRITES } from './every-route.ts';
+
+const PARTITIONS = Array.from({ length: 20 }, (_, i) => `p${i}`);
+
+/** These cover or prefer the partitions of the node that is asked. */
+const OF_ONE_NODE = /^ephemeral(Queues|Depth|Reset|Pop) /;
+
+/** Places in the log, sizes that include such places, and hashes with a cluster's own key. */
+const OF_ONE_CLUSTER =
+  /("(?:seq|position|start|next|(?:state_)?version|token|expect|txnHash|(?:retained|kv|used)Bytes|usedRatio)":)(?:"[^"]*"|[\d.e-]+)/g;
+
+/** These consist of such sizes. */
+const OF_SIZES = /^(showQueueSizes|stateBudget) /;
+
+const GENERATED_ID =
+  /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|(?<=")(r1\.[\w.-]+|e:[\w:.]+|[\da-z]{25})(?=")/g;
+
+/** By the name of the request. Reads share their data; each write gets its own, as a tenant of its own. */
+export async function responsesOf(fetchPath, firstTenant: number): Promise<Record<string, string>> {
+  const responses = {};
+  let tenant = firstTenant;
+  const nextSender = () => tenantSender(fetchPath, tenant++);
+  const record = async (send, name, call) => {
+    const response = await send(call);
+    if (response.status >= 300 || response.text.includes('"success":false'))
+      throw new Error(`${name} got ${response.status}: ${response.text}`);
+    responses[name] = comparable(name, response);
+    return response.text;
+  };
+  const reader = nextSender();
+  const ids = await createData(reader);
+  for (const { name, callOf } of READS) await record(reader, name, callOf(ids));
+  await Promise.all(
+    WRITES.map(async ({ name, callOf }) => {
+      const send = nextSender();
+      const own = await createData(send);
+      // Which of two ready partitions comes first is not defined, so this leaves one.
+      if (name.startsWith('pop'))
+        await send(['GET', '/pop/queue/orders/partition/dead?consumerGroup=g&wait=false']);
+      await record(send, name, callOf(own));
+    }),
+  );
+  for (const mode of ['ordered', 'pop']) {
+    const send = nextSender();
+    await runWidePipelines(mode, async (name, ...call) =>
+      JSON.parse(await record(send, `${name}, in ${mode} mode`, call)),
+    );
+  }
+  return responses;
+}
+
+/** Requests for many partitions at once, which take packed forms between threads and members. */
+async function runWidePipelines(mode: string, ask): Promise<void> {
+  const jobOf = (queue, partition) => {
+    return { queue, group: 'g', partition, id: `${queue}-${partition}`, payload: partition };
+  };
+  const pop = async (name, queue) => {
+    const query = 'consumerGroup=g&partitions=20&batch=100&wait=false&subscriptionMode=all';
+    return (await ask(name, 'GET', `/pop/queue/${queue}?${query}`)).messages;
+  };
+  await ask('configure', 'POST', '/configure', { queue: 'q', options: { leaseTime: 3600 } });
+  await ask('set the mode', 'PUT', '/consumer-groups/g/queues/q/mode', { mode });
+  await ask('submit parents', 'POST', '/jobs', { jobs: PARTITIONS.map((it) => jobOf('q', it)) });
+  for (const { jobId, leaseId, partition } of await pop('pop parents', 'q')) {
+    const children = [jobOf('c', partition)];
+    await ask(`step of ${partition}`, 'POST', `/jobs/${jobId}/children`, { leaseId, children });
+  }
+  const items = PARTITIONS.map((partition) => {
+    return { queue: 'c', partition, transactionId: 'plain', payload: 1, headers: { a: partition } };
+  });
+  await ask('push behind children', 'POST', '/push', { items });
+  const acknowledgments = [];
+  for (const { jobId, transactionId, partitionId, leaseId } of await pop('pop children', 'c')) {
+    if (jobId === undefined) acknowledgments.push({ transactionId, partitionId, leaseId });
+    else await ask(`complete ${jobId}`, 'POST', `/jobs/${jobId}/complete`, { leaseId, result: 1 });
+  }
+  await ask('ack the others', 'POST', '/ack/batch', { consumerGroup: 'g', acknowledgments });
+  const ids = PARTITIONS.map((it) => `q-${it}`);
+  // Parents resume in the background.
+  await vi.waitUntil(async () => {
+    const { jobs } = await ask('read parents', 'POST', '/jobs/read', { ids });
+    return jobs.every(({ waitingFor }) => waitingFor === undefined);
+  }, 30_000);
+  await pop('pop parents again', 'q');
+}
+
+/** Each generated id becomes its rank in the response, so equal ids stay equal. */
+function comparable(name: string, response): string {
+  if (OF_ONE_NODE.test(name))
+    return `${response.status} ${Object.keys(JSON.parse(response.text)).join()}`;
+  const ranks = new Map();
+  const text = withoutAges(response)
+    .replaceAll(OF_ONE_CLUSTER, '$1')
+    .replaceAll(/^id: \d+/gm, 'id: ')
+    .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'a time')
+    .replaceAll(GENERATED_ID, (id) => {
+      if (!ranks.has(id)) ranks.set(id, ranks.size);
+      return `id ${ranks.get(id)}`;
+    });
+  return OF_SIZES.test(name) ? text.replaceAll(/:\d+/g, ':') : text;
+}
