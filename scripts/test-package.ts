@@ -1,9 +1,9 @@
 // `npm run test:package -- NAME`: the short tests of one package and its models, from source and without a build.
 // Further arguments go to Vitest.
 
+import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { runChild } from './run-child.mjs';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -21,12 +21,8 @@ if (names.includes(name)) {
   const paths = [`packages/${name}/`, ...(MODELS[name] ?? [])];
   const env = { ...process.env, QUEEN_TEST_SUITE: 'short' };
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', ...paths, ...args];
-  const { exitCode } = await runChild(process.execPath, vitest, {
-    cwd: ROOT,
-    env,
-    stdio: 'inherit',
-  });
-  process.exitCode = exitCode;
+  const { status } = spawnSync(process.execPath, vitest, { cwd: ROOT, env, stdio: 'inherit' });
+  process.exitCode = status ?? 1;
 } else {
   process.stderr.write(
     `Usage: npm run test:package -- NAME\nNAME is one of: ${names.join(', ')}\n`,

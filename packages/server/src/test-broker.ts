@@ -7,4 +7,4 @@ export type {
   TestBroker,
   TestBrokerOptions,
   TestClock,
-} from './embedded/test-broker/create-test-broker.ts';
+} from './embedded/test-broker/interfaces.ts';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { createTestBroker } from './create-test-broker.ts';
-import type { TestBroker, TestBrokerOptions } from './create-test-broker.ts';
+import type { TestBroker, TestBrokerOptions } from './interfaces.ts';
 
 const DAY_MS = 86_400_000;
 
