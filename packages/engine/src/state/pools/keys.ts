@@ -130,6 +130,8 @@ export class PoolKeys {
     this.#extraWeight -= this.weightOf(key) - 1;
     if (this.#settings.size > 0) this.#settings.delete(key);
     rows.allocator.free(key);
+    // The pass stands still in an idle pool, so a key would pay for its last batch however late it returned.
+    if (rows.allocator.liveCount === 0) this.#idle.fill(0);
   }
 
   /** The flows of a key in all members. */
