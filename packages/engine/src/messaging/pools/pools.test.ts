@@ -157,21 +157,27 @@ describe.each([
     expect(countByKey(served).big).toBeGreaterThanOrEqual(servedMin);
   });
 
-  test('does not make a key wait for a batch that it took before the pool was idle', () => {
-    const driver = start({});
-    driver.push(Array.from({ length: 20 }, () => ({ queue: 'q', partition: 'early/batch' })));
-    const batch = take(driver, 'q', { batch: 20 });
-    expect(batch).toHaveLength(20);
-    complete(driver, batch);
-    for (const key of ['a', 'b']) fill(driver, 'q', key, 10);
-    fill(driver, 'q', 'early', 1);
-    const served = Array.from({ length: 3 }, () => {
-      const messages = take(driver);
-      complete(driver, messages);
-      return messages[0];
-    });
-    expect(countByKey(served)).toEqual({ a: 1, b: 1, early: 1 });
-  });
+  test.each([0, 1])(
+    'does not make a returning key wait for its last batch, beside %d leases',
+    (leaseCount) => {
+      const driver = start({});
+      fill(driver, 'q', 'busy', leaseCount);
+      expect(take(driver)).toHaveLength(leaseCount);
+      driver.push(Array.from({ length: 20 }, () => ({ queue: 'q', partition: 'early/batch' })));
+      const batch = take(driver, 'q', { batch: 20 });
+      expect(batch).toHaveLength(20);
+      complete(driver, batch);
+      for (const key of ['a', 'b']) fill(driver, 'q', key, 10);
+      fill(driver, 'q', 'early', 1);
+      // It waits for one turn of the others, and then has the same pass as they.
+      const served = Array.from({ length: 5 }, () => {
+        const messages = take(driver);
+        complete(driver, messages);
+        return messages[0];
+      });
+      expect(countByKey(served)).toEqual({ a: 2, b: 2, early: 1 });
+    },
+  );
 
   test('does not make a key wait for a turn that it took with a low weight', () => {
     const driver = start({});

@@ -33,8 +33,8 @@ export class PoolKeys {
   readonly #settings = new Map<number, KeySettings>();
   /** The sum of the weights of all keys, less 1 for each. */
   #extraWeight = 0;
-  /** Pairs of a hash and a pass, by that hash: the keys whose rows were freed last. */
-  readonly #idle = new Float64Array(2 * IDLE_KEPT);
+  /** By hash, the passes of the keys whose rows were freed last. */
+  readonly #idle = new Float64Array(IDLE_KEPT);
   readonly #hashKey = new Uint32Array(4);
   readonly #lastName = new Uint8Array(64);
   #lastLength = -1;
@@ -69,13 +69,11 @@ export class PoolKeys {
   }
 
   /**
-   * A key that returns still pays for its last claim. Otherwise keys that keep returning would hold the pool's pass
-   * still, and starve those with a backlog. So would a stream of new keys, and therefore each may pay for one message.
+   * A key that returns pays for one message of its last claim. Otherwise keys that keep returning would hold the pool's
+   * pass still, and starve those with a backlog. It pays for no more, because it may have had no rival for that claim.
    */
   #firstPass(hash: number, weight: number): number {
-    const at = 2 * (hash % IDLE_KEPT);
-    const passMax = this.#idle[at] === hash ? Infinity : this.pass + 1 / weight;
-    return Math.max(this.pass, Math.min(this.#idle[at + 1]!, passMax));
+    return Math.max(this.pass, Math.min(this.#idle[hash % IDLE_KEPT]!, this.pass + 1 / weight));
   }
 
   /** A key with a large backlog comes many times in a row, so the latest name keeps its hash. */
@@ -125,13 +123,10 @@ export class PoolKeys {
       return;
     const hash = rows.get(key, KEY.HASH);
     this.#byHash.remove(hash >>> 0, key);
-    this.#idle[2 * (hash % IDLE_KEPT)] = hash;
-    this.#idle[2 * (hash % IDLE_KEPT) + 1] = rows.get(key, KEY.PASS);
+    this.#idle[hash % IDLE_KEPT] = rows.get(key, KEY.PASS);
     this.#extraWeight -= this.weightOf(key) - 1;
     if (this.#settings.size > 0) this.#settings.delete(key);
     rows.allocator.free(key);
-    // The pass stands still in an idle pool, so a key would pay for its last batch however late it returned.
-    if (rows.allocator.liveCount === 0) this.#idle.fill(0);
   }
 
   /** The flows of a key in all members. */
