@@ -46,6 +46,17 @@ export function hasSlotToRenew(state: State, cursorRow: number): boolean {
   return free + slotsOf(state, cursorRow) > 0;
 }
 
+/** Whether a limit on concurrency counts the group's leases in a partition. */
+export function isSlotLimited(state: State, group: GroupState, row: number): boolean {
+  const member = memberOf(state, group);
+  if (member === undefined) return false;
+  const { keys } = member.pool;
+  const key = member.keyOf(row, true);
+  const limit = keys.concurrencyOf(key) ?? keys.concurrencyOf(TOTAL);
+  keys.removeIfIdle(key);
+  return limit !== undefined;
+}
+
 /** Puts back the tokens of leased messages that no handler has started. */
 export function refundToPool(
   context: PlanContext,

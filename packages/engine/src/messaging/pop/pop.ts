@@ -31,10 +31,10 @@ import type { Claiming, ClaimTarget } from './claiming.ts';
 import { waitsForPartition } from './cold.ts';
 import { FirstDeliveries } from './first-deliveries.ts';
 import { foreignKey } from './foreign-key.ts';
-import { withRecalledMarks } from './job-claims.ts';
 import { admitGroup, claimQueue, countBlocked, isUnfit } from './pop-queue.ts';
+import { completeRecalled } from './recalled.ts';
 import { noteSolo } from './solo.ts';
-import { admitFilter, withFilter, withRecalledFilter } from '../routing/filtered-groups.ts';
+import { admitFilter, withFilter } from '../routing/filtered-groups.ts';
 
 /** Plans a pop. */
 export function planPop(context: PlanContext, command: PopCommand): PopOutcome | Refused {
@@ -49,10 +49,7 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   if (context.state.maintenance.popPaused) claiming.reason = 'paused';
   else {
     const repeated = recallAttempt(context, command);
-    if (repeated !== undefined) {
-      const marked = withRecalledMarks(context, withAttempts(context.state, repeated));
-      return withRecalledFilter(context.state, command, marked);
-    }
+    if (repeated !== undefined) return completeRecalled(context, command, repeated);
     const { scope } = command;
     const noQueue = scope.kind === 'queue' ? refuseNewQueue(context, scope.queue) : undefined;
     if (noQueue !== undefined) return noQueue;

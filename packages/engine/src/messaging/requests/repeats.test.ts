@@ -77,6 +77,20 @@ test.each([
   expect(first).toMatchObject({ messageCount: 1, filtered: 'current' });
 });
 
+test.each([
+  [{ perKey: { concurrency: 2 } }, true],
+  [{ total: { concurrency: 2 } }, true],
+  [{}, undefined],
+])('a repeated pop says whether a limit of its pool counts its lease: %j', (limits, holdsSlots) => {
+  const driver = newDriver();
+  const at = { queue: 'q', group: 'g' };
+  driver.push({ queue: 'q', partition: 'p', data: 1 });
+  const definition = { key: '{key}', groups: [at], perKey: {}, total: {}, ...limits };
+  driver.plan({ kind: 'setPool', pool: 'p', definition });
+  const first = expectRepeat(driver, pop(driver, at), 'pop');
+  expect([first.messageCount, first.holdsSlots]).toEqual([1, holdsSlots]);
+});
+
 /** What the replica answers if it leads from now on; the command must have no effect there. */
 function onReplica(driver: EngineDriver, command: Command, request: RequestId): Outcome {
   return leadOnce(driver.replica, driver.nowUs + 500, command, request);

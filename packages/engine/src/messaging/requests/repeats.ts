@@ -23,9 +23,9 @@ import { ownerOf } from '../../state/tenancy/owner.ts';
 import type { RecentRequests } from '../../tables/recent-requests.ts';
 import { splitSubjects, withSubjects } from '../../tables/result-subjects.ts';
 import { recallHandouts } from '../pop-mode/recall.ts';
-import { withAttempts } from '../pop/attempts.ts';
-import { leasedOffsets, spansAt, withRecalledMarks } from '../pop/job-claims.ts';
+import { leasedOffsets, spansAt } from '../pop/job-claims.ts';
 import { isConflated, liveLeases } from '../pop/leases.ts';
+import { completeRecalled } from '../pop/recalled.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { withRecalledFilter } from '../routing/filtered-groups.ts';
 import { resultMemoryFactor } from './reserve.ts';
@@ -59,8 +59,7 @@ export function recall(
   const { state } = context;
   if (command.kind === 'pop' && !command.autoAck) {
     const claimed = recallClaim(context, command);
-    const marked = claimed && withRecalledMarks(context, withAttempts(state, claimed));
-    return marked && withRecalledFilter(state, command, marked);
+    return claimed && completeRecalled(context, command, claimed);
   }
   const bytes = memoryOf(state, request).find(request.words);
   if (bytes === undefined) return undefined;
