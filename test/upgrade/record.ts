@@ -1,4 +1,4 @@
-// `npm run record:release -- --commit <commit>`: builds a release, and records its public surface and data
+// `npm run record:release -- --commit <commit>`: builds a release, and records its routes, its settings and data
 // directories written by it. Existing recordings stand for data in the field and are never replaced.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { SIZES } from './frozen/deployment.ts';
 import { freeze } from './frozen/freeze.ts';
 import { freezeMigration } from './frozen/migration/directories.ts';
 import { clusterVersionOf, LAST_WITH_OLD_WRITERS, recordingsOf, RELEASES } from './releases.ts';
-import { isPromised, readSurface } from './surface/surface.ts';
+import { readSurface } from './surface/surface.ts';
 
 const commit = readToolOptions(
   'npm run record:release -- --commit <commit>',
@@ -28,7 +28,7 @@ const checkout = await setUpRelease(commit);
 const folder = recordingsOf(commit);
 mkdirSync(folder, { recursive: true });
 
-await record('surface', promisedSurface);
+await record('surface', sortedSurface);
 for (const [name, size] of SIZES) {
   await record(name, () =>
     freeze({ checkout, size, clusterVersion: clusterVersionOf(commit) }, join(folder, name)),
@@ -37,12 +37,8 @@ for (const [name, size] of SIZES) {
 if (commit === LAST_WITH_OLD_WRITERS)
   await record('migration', () => freezeMigration(checkout, join(folder, 'migration')));
 
-async function promisedSurface(): Promise<object> {
-  const surface = await readSurface(checkout);
-  surface['entry points'] = surface['entry points']!.filter(isPromised);
-  const places = Object.entries(surface).filter(
-    ([place, it]) => isPromised(place) && it.length > 0,
-  );
+async function sortedSurface(): Promise<object> {
+  const places = Object.entries(readSurface(checkout)).filter(([, names]) => names.length > 0);
   return Object.fromEntries(places.map(([place, names]) => [place, [...new Set(names)].sort()]));
 }
 
