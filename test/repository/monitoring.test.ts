@@ -35,7 +35,6 @@ beforeAll(async () => {
     PORT: '0',
     QUEEN_BIND_ADDR: '127.0.0.1',
     QUEEN_RAFT_DIR: join(folder, 'data'),
-    QUEEN_METRICS_LEGACY_NAMES: 'false',
     QUEEN_KAFKA_EMBEDDED: 'true',
     QUEEN_KAFKA_ADDR: '127.0.0.1:0',
   });

@@ -11,11 +11,14 @@ import { readSurface, removedFrom } from './surface/surface.ts';
 /** The recording of 0.6.0 also lists exports, scripts and metrics. */
 const COMPARED = /^(environment variables|error codes|routes|[A-Z]+ \/.*)$/;
 
+/** What the changelog's upgrade steps name as removed. */
+const REMOVED = ['environment variables: QUEEN_METRICS_LEGACY_NAMES'];
+
 it('has the routes and settings of the last release @slow', () => {
   const file = join(recordingsOf(RELEASES.at(-1)!), 'surface.json');
   const places = Object.entries<string[]>(JSON.parse(readFileSync(file, 'utf8')));
   const released = Object.fromEntries(places.filter(([place]) => COMPARED.test(place)));
-  expect(removedFrom(released, readSurface(CURRENT))).toEqual([]);
+  expect(removedFrom(released, readSurface(CURRENT))).toEqual(REMOVED);
 });
 
 describe('the comparison', () => {

@@ -23,10 +23,6 @@ export {
   decodeCall,
   encodeResponse,
   encodeCall,
-  /** @deprecated Use `decodeResponse`. */
-  decodeResponse as decodeAnswer,
-  /** @deprecated Use `encodeResponse`. */
-  encodeResponse as encodeAnswer,
 } from './transport/calls/peer-calls.ts';
 export type { WaitMark } from './broker/broker.ts';
 export { guardedScheduler, isStorageFault } from './node/internal-errors.ts';

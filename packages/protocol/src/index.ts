@@ -85,7 +85,6 @@ export {
 } from './block/block.ts';
 export type { PayloadReader } from './block/block.ts';
 export { CLUSTER_VERSION_MAX } from './features/cluster-version/feature.ts';
-export { TENANCY_CLUSTER_VERSION } from './features/cluster-version/table.ts';
 export { raisedVersionOf } from './features/cluster-version/raised-version.ts';
 export {
   BLOCK_LINKS_MAX,
@@ -170,7 +169,6 @@ export {
   cursorRetriesOf,
   EFFECT,
   EXIT,
-  GROUP_MODE,
   HANDOUT_ERROR_BYTES_MAX,
   ZERO_ID,
 } from './entry/effects.ts';
@@ -186,7 +184,6 @@ export type {
   Exit,
   GenesisEffect,
   GroupDeleteEffect,
-  GroupMode,
   GroupModeEffect,
   GroupPutEffect,
   HandoutPutEffect,
@@ -392,7 +389,7 @@ export { splitTransaction, tokensOf } from './messaging/transaction/transaction-
 export type { SplitTransaction } from './messaging/transaction/transaction-receipts.ts';
 export { messageWords } from './input/message-words.ts';
 export { workerHash } from './messaging/pop-mode/shared-pop.ts';
-export { isCutPush, joinPushOutcomes, partsOfPush } from './messaging/push/push-parts.ts';
+export { isCutPush, partsOfPush } from './messaging/push/push-parts.ts';
 export { parsePush, parsePushInSteps } from './messaging/push/request.ts';
 export type { NothingToPush, PushContext } from './messaging/push/request.ts';
 export { parseTransaction } from './messaging/transaction/request.ts';

@@ -149,14 +149,6 @@ export interface LogStartEffect {
 export const SUBSCRIPTION_START = { ALL: 0, NEW: 1, FROM: 2 } as const;
 export type SubscriptionStart = (typeof SUBSCRIPTION_START)[keyof typeof SUBSCRIPTION_START];
 
-/**
- * @deprecated The released name of {@link SUBSCRIPTION_START}.
- * @alias
- */
-export const GROUP_MODE: typeof SUBSCRIPTION_START = SUBSCRIPTION_START;
-/** @deprecated The released name of {@link SubscriptionStart}. */
-export type GroupMode = SubscriptionStart;
-
 /** Creates a group of a queue or replaces its row. */
 export interface GroupPutEffect {
   readonly kind: typeof EFFECT.GROUP_PUT;

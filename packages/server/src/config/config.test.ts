@@ -64,7 +64,6 @@ describe('readConfig', () => {
       stopsOnInternalError: false,
       logJson: false,
       metricsSeriesMax: 1000,
-      hasLegacyMetricNames: true,
       trustsTenantHeader: false,
     });
   });
@@ -126,7 +125,6 @@ describe('readConfig', () => {
       QUEEN_STOP_ON_INTERNAL_ERROR: 'true',
       QUEEN_LOG_JSON: 'Yes',
       QUEEN_METRICS_MAX_SERIES: '50',
-      QUEEN_METRICS_LEGACY_NAMES: 'false',
       QUEEN_HTTP_WORKERS: '3',
       QUEEN_MEMORY_LIMIT_BYTES: '4294967296',
     });
@@ -186,7 +184,6 @@ describe('readConfig', () => {
       stopsOnInternalError: true,
       logJson: true,
       metricsSeriesMax: 50,
-      hasLegacyMetricNames: false,
       trustsTenantHeader: false,
     });
   });

@@ -139,8 +139,6 @@ export interface Config
   readonly stopsOnInternalError?: boolean;
   /** Most queues, and most groups, with Prometheus series of their own. */
   readonly metricsSeriesMax?: number;
-  /** Whether the gauges `nodejs_active_*_total` are served. */
-  readonly hasLegacyMetricNames?: boolean;
   readonly logLevel: LogLevel;
   readonly logJson: boolean;
 }
@@ -267,13 +265,10 @@ function readNode(
   };
 }
 
-function readMetrics(
-  environment: Environment,
-): Pick<Config, 'metricsSeriesMax' | 'hasLegacyMetricNames'> {
+function readMetrics(environment: Environment): Pick<Config, 'metricsSeriesMax'> {
   const series = { min: 0, max: 100_000, fallback: SERIES_MAX_DEFAULT };
   return {
     metricsSeriesMax: readInteger(environment, 'QUEEN_METRICS_MAX_SERIES', series),
-    hasLegacyMetricNames: readBoolean(environment, 'QUEEN_METRICS_LEGACY_NAMES', true),
   };
 }
 

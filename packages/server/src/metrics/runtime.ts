@@ -7,9 +7,9 @@ import { addThreads } from './threads.ts';
 /** Gauges, although Prometheus reserves `_total` for counters. Each is the sum of the family without it. */
 const MISNAMED = ['handles', 'requests', 'resources'].map((it) => `nodejs_active_${it}_total`);
 
-/** Adds the families. The misnamed ones are released, so they go only on request. */
-export function addRuntime(registry: Registry, hasLegacyNames = true): void {
+/** Adds the families, without the misnamed ones. */
+export function addRuntime(registry: Registry): void {
   collectDefaultMetrics({ register: registry });
   addThreads(registry);
-  if (!hasLegacyNames) for (const name of MISNAMED) registry.removeSingleMetric(name);
+  for (const name of MISNAMED) registry.removeSingleMetric(name);
 }

@@ -299,7 +299,7 @@ async function serve(
   let kafka: KafkaListener | undefined;
   const stop = (): Promise<void> =>
     stopNode(config, member, { ...parts, kafka }).finally(stopWatchers);
-  const registry = registryOf(edge, member, parts, config);
+  const registry = registryOf(edge, member, parts);
   let stopped: Promise<void> | undefined;
   const giveUp = (): void => {
     stopped = stop();
@@ -343,7 +343,7 @@ async function serve(
   return { address, kafka: kafka?.serve(), certificate, dataDirectory, isNew, stop, halt };
 }
 
-function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config): Registry {
+function registryOf(edge: Edge, member: Member, parts: NodeParts): Registry {
   const { server, disk } = parts;
   const registry = createRegistry(edge, server instanceof EdgeThreads ? server : undefined);
   addDisk(registry, disk);
@@ -356,7 +356,7 @@ function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config
   addForwarding(registry, member.forwards);
   addDigests(registry, member.digests);
   addInternalErrors(registry, parts.internalErrors, member.broker);
-  if (!parts.isEmbedded) addRuntime(registry, config.hasLegacyMetricNames);
+  if (!parts.isEmbedded) addRuntime(registry);
   return registry;
 }
 

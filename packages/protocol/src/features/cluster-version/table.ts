@@ -87,6 +87,3 @@ export const SINCE_VERSION = {
   pools: 7,
   pipelines: 7,
 } as const;
-
-/** The cluster version from which commands carry a tenant or grants. */
-export const TENANCY_CLUSTER_VERSION = SINCE_VERSION.tenants;

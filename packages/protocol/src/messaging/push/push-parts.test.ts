@@ -8,7 +8,8 @@ import type { Id128 } from '../../commands/ids.ts';
 import { PUSH_STATUS } from '../../commands/outcomes.ts';
 import type { PushOutcome } from '../../commands/outcomes.ts';
 import { DEFAULT_TENANT, PUSH_PART } from '../../limits.ts';
-import { isCutPush, joinPushOutcomes, partsOfPush } from './push-parts.ts';
+import { allSteps } from '../../input/steps.ts';
+import { isCutPush, joinPushOutcomesInSteps, partsOfPush } from './push-parts.ts';
 import type { PushPart } from './push-parts.ts';
 import { parsePush } from './request.ts';
 
@@ -128,10 +129,12 @@ it('the outcomes of parts come to that of the request', () => {
     errors,
   });
   const error = { code: 'too_large', message: 'no' } as const;
-  const joined = joinPushOutcomes(4, [
-    { positions: Uint32Array.of(0, 2), outcome: outcome(5) },
-    { positions: Uint32Array.of(1, 3), outcome: outcome(8, new Map([[1, error]])) },
-  ]);
+  const joined = allSteps(
+    joinPushOutcomesInSteps(4, [
+      { positions: Uint32Array.of(0, 2), outcome: outcome(5) },
+      { positions: Uint32Array.of(1, 3), outcome: outcome(8, new Map([[1, error]])) },
+    ]),
+  );
   const { QUEUED, DUPLICATE, ERROR } = PUSH_STATUS;
   expect([...joined.statuses]).toEqual([QUEUED, QUEUED, DUPLICATE, ERROR]);
   expect([...joined.offsets]).toEqual([5, 8, 6, 9]);

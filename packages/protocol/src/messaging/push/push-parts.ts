@@ -6,7 +6,6 @@ import { assert, ByteWriter, copyBytes, idPlus } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../../commands/commands.ts';
 import type { PushCommand } from '../../commands/commands.ts';
 import type { PushOutcome } from '../../commands/outcomes.ts';
-import { allSteps } from '../../input/steps.ts';
 import { PUSH_PART } from '../../limits.ts';
 
 /** Why an item was not stored. */
@@ -51,12 +50,7 @@ export function* partsOfPush(
   }
 }
 
-/** Combines the outcomes of all parts into the outcome of the push. */
-export function joinPushOutcomes(itemCount: number, parts: PartOutcomes): PushOutcome {
-  return allSteps(joinPushOutcomesInSteps(itemCount, parts));
-}
-
-/** As {@link joinPushOutcomes}, but yields after each part. */
+/** Combines the outcomes of all parts into the outcome of the push. Yields after each part. */
 export function* joinPushOutcomesInSteps(
   itemCount: number,
   parts: PartOutcomes,

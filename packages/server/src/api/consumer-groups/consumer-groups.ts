@@ -9,7 +9,8 @@ import type {
   LaggingCursor,
   PositionView,
 } from '@queen-ts/engine';
-import { GROUP_MODE, partitionIdText, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { partitionIdText, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import type { Calendar } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
@@ -35,9 +36,9 @@ const SECONDS_PER_HOUR = 3600;
 const CURSORS_MAX = 10_000;
 
 const MODE_NAMES = {
-  [GROUP_MODE.ALL]: 'all',
-  [GROUP_MODE.NEW]: 'new',
-  [GROUP_MODE.FROM]: 'timestamp',
+  [SUBSCRIPTION_START.ALL]: 'all',
+  [SUBSCRIPTION_START.NEW]: 'new',
+  [SUBSCRIPTION_START.FROM]: 'timestamp',
 } as const;
 
 /** Lists groups, one row per group and queue. */
