@@ -61,8 +61,6 @@ export type {
 export type { Find, FindOptions, FindResult, FoundMessage } from './admin/find.ts';
 export type { GroupMode, ModeChange } from './queue/group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
-export type { FanOutProgress, FanOutResult } from './features/fan-out/convention.ts';
-export type { FanOutOptions, FanOutStart, SubmitFanOutOptions } from './features/fan-out/send.ts';
 export type { JobState, JobStatus } from './features/jobs/status.ts';
 export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
 export type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';

@@ -3,7 +3,6 @@
 
 export { decodeFramedPop, isFramedPop } from './binary/framed-pop.ts';
 export { binaryPushBody, binaryTransactionBody } from './binary/push-body.ts';
-export { reportQueueOf } from './features/fan-out/convention.ts';
 export { isOpen as isJobOpen, JOB_STATES } from './features/jobs/status.ts';
 export { readDuration } from './input/duration.ts';
 export { compact, depthOf, membersOf, nestingOf, parsePayloadsWith } from './input/json-source.ts';

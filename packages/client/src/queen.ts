@@ -227,7 +227,7 @@ export class Queen implements AsyncDisposable {
   }
 
   /**
-   * The job or fan-out with this id, whichever process submitted it. Nothing is sent yet.
+   * The job with this id, whichever process submitted it. Nothing is sent yet.
    *
    * @example
    * const { state, progress } = await queen.job(id).status();

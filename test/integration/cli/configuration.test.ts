@@ -105,29 +105,6 @@ test('a value that the broker lowers is shown as stored, and is no drift', async
   expect(await run(`apply -f ${path} --check`)).toMatchObject({ code: 0 });
 });
 
-test.each([
-  ['an unchanged file', 9, 'unchanged'],
-  ['another option', 10, 'configured'],
-])('a fan-out counts a child that dies after %s was applied', async (_, leaseTime, result) => {
-  const { run, json, queen, broker } = await startCli();
-  const pages = () => queen.queue('pages').group('g');
-  await run('apply -f -', { input: '{ name: pages, options: { leaseTime: 9 } }' });
-  await pages().fanOut([1, 2], { id: 'a', doneQueue: 'done' });
-  const rows = await json('apply -f -', {
-    input: `{ name: pages, options: { leaseTime: ${leaseTime} } }`,
-  });
-  await queen.ack(await pages().partition('fan-out-0').pop(), 'dlq');
-  const worker = pages().consumeChildren(() => {});
-  await broker.clock.advance(100);
-  await worker.close();
-  expect(await queen.queue('done').wait(false).pop()).toMatchObject([
-    { data: { completed: 1, dead: 1 } },
-  ]);
-  expect(rows).toMatchObject([{ result }]);
-  await run('apply -f -', { input: '{ name: pages, options: { deadLetterNoticeQueue: null } }' });
-  expect((await run('export')).out).not.toContain('deadLetterNoticeQueue');
-});
-
 test('the broker also checks the options that a file resets', async () => {
   const { run, queen } = await startCli({ QUEEN_ENCRYPTION_FORBID_OFF: 'true' });
   await queen.queue('q').config({ encryptionEnabled: true }).create();

@@ -26,9 +26,6 @@ test('jobs are listed, shown and cancelled, and their texts cannot steer the ter
   expect(await json(`job cancel ${id} -y`)).toEqual({ id, state: 'cancelled' });
   for (const line of [`cancel ${done.id} -y`, 'cancel none -y', 'get none'])
     expect((await run(`job ${line}`)).code).toBe(4);
-
-  const { id: jobId } = await queen.queue('pages').submitFanOut([1]);
-  expect(await json('job list --fan-outs')).toMatchObject([{ id: jobId, state: 'running' }]);
 });
 
 test('failed jobs are filtered, counted, shown with their stack and retried', async () => {
@@ -47,8 +44,7 @@ test('failed jobs are filtered, counted, shown with their stack and retried', as
     code: 4,
     error: expect.stringContaining('is waiting'),
   });
-  for (const filter of ['--state done', '--fan-outs --queue q'])
-    expect((await run(`job list ${filter}`)).code).toBe(1);
+  expect((await run('job list --state done')).code).toBe(1);
 });
 
 test('large integers in results and progress are kept, or reported', async () => {

@@ -107,12 +107,4 @@ test('a configured queue that its namespace leaves out is named, with the cure',
 
   client.queues(['llm.*']);
   expect(errors[1]).toContain('a queue named "llm.*"');
-  const fanOut = await queen.queue('pages').submitFanOut([1]);
-  await expect(queen.queue('q').submit(1, { dependsOn: [fanOut] })).rejects.toThrow('the fan-out');
-  expect(() =>
-    queen
-      .queue()
-      .namespace('llm')
-      .consumeChildren(() => {}),
-  ).toThrow('by namespace');
 });

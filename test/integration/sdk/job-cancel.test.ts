@@ -123,20 +123,6 @@ test.each([
   expect([calls, (await next.status()).state]).toEqual([[0, 1], 'completed']);
 });
 
-test('a child of a cancelled fan-out that never returns frees its slot', async () => {
-  const { queue, clock, errors } = await start('ordered');
-  const job = await queue().submitFanOut([0]);
-  const seen: number[] = [];
-  const { promise, resolve } = Promise.withResolvers<void>();
-  void queue().consumeChildren(({ data }) => (seen.push(data) === 1 ? promise : undefined));
-  await clock.advance(1000);
-  await job.cancel();
-  await queue().send(1, { partition: 'other' });
-  await clock.advance(3000);
-  resolve();
-  expect([seen, errors]).toEqual([[0, 1], [expect.stringContaining('slot is free')]]);
-});
-
 test('a cancelled handler that never returns holds its partition only as long as its lease', async () => {
   const { queen, queue, clock } = await start('ordered');
   const [stuck, next] = [await queue().submit(0), await queue().submit(1)];

@@ -1,4 +1,4 @@
-// Messages whose producer has given them the transaction id of a job or of a fan-out's child.
+// Messages whose producer has given them the transaction id of a job.
 
 import { describe, expect, test } from 'vitest';
 import { counted, endOf, start, withoutMarks } from './job-scene.ts';
@@ -187,21 +187,4 @@ test("a later group runs a completed job whose dependency's record has expired",
     .consume(({ data }) => seen.push(data));
   await clock.advance(1000);
   expect(seen).toEqual([1]);
-});
-
-test.each([
-  ['q', 'mallory'],
-  ['other', undefined],
-])('a forged child in %s does not count in a fan-out', async (name, ownPartition) => {
-  const { queen, queue, clock } = await start('ordered');
-  const job = await queue().submitFanOut([1]);
-  const [child] = await queue().leaseSeconds(600).pop();
-  const partition = ownPartition ?? child!.partition;
-  await queen.queue(name).send(666, { transactionId: child!.transactionId, partition });
-  void queen
-    .queue(name)
-    .group('g')
-    .consumeChildren(() => {});
-  await clock.advance(3000);
-  expect(await job.status()).toMatchObject({ state: 'running', progress: { completed: 0 } });
 });

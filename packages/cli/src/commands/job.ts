@@ -1,4 +1,4 @@
-// `queen-ts job`: submitted jobs and fan-outs.
+// `queen-ts job`: submitted jobs.
 
 import type { JobListOptions, JobRemovalOptions, JobStatus } from '@queen-ts/client';
 import { JOB_STATES, isJobOpen } from '@queen-ts/client/internal';
@@ -40,17 +40,16 @@ function addLists(job: Command, context: CliContext): void {
     .addOption(new Option('--state <state>', 'only in this state').choices(JOB_STATES))
     .option('-p, --partition <name>', 'only in this partition', parseName)
     .option('--parent <id>', 'only the children of this job', parseName)
-    .option('--fan-outs', 'list fan-outs instead')
     .option('-n, --limit <count>', 'most rows', parseCount, 100)
     .action((options: ConnectionOptions & JobListOptions & { limit: number }) =>
       withBroker(context, options, ({ queen, out }) =>
         printPages(context, out, {
           limit: options.limit,
           read: (limit, after) => {
-            const { queue, state, partition, parent, fanOuts } = options;
-            return queen.listJobs({ queue, state, partition, parent, fanOuts, limit, after });
+            const { queue, state, partition, parent } = options;
+            return queen.listJobs({ queue, state, partition, parent, limit, after });
           },
-          none: options.fanOuts ? 'No fan-outs.' : 'No jobs.',
+          none: 'No jobs.',
           columns: [
             { header: 'ID', value: (row) => row.id },
             { header: 'QUEUE', value: (row) => row.queue },

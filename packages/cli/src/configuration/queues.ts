@@ -1,7 +1,6 @@
 // The options, labels and Kafka configs of a queue in a configuration file.
 
 import type { Queen, QueueConfig } from '@queen-ts/client';
-import { reportQueueOf } from '@queen-ts/client/internal';
 import { findQueue } from '../commands/lookups.ts';
 import { lineError } from '../input/lines.ts';
 import {
@@ -44,7 +43,7 @@ export async function planQueue(
   ];
   const ofConfigs = changesOf(oldConfigs, configs).map((it) => `kafkaConfigs.${it}`);
   const setsConfigs = isTopic && ofConfigs.length > 0;
-  // Only the differences are sent, so a fan-out that has started since the comparison keeps its option.
+  // Only the differences are sent, so an option that a program has set since the comparison stays.
   const configure = (from: QueueConfig | undefined, to: QueueConfig): Promise<unknown> =>
     queen
       .queue(name)
@@ -109,13 +108,10 @@ function ineffectiveSettings({ options, kafkaConfigs }: QueueManifest, all: Queu
   return [...remarks, `retention.ms has no effect without ${needs}.`];
 }
 
-/** What Kafka clients and `fanOut()` have set stays unless the file names it. */
-function keptOptions({ name, options }: QueueManifest, old: QueueConfig): QueueConfig {
-  const { kafkaPartitions, kafkaCleanup, deadLetterNoticeQueue } = old;
-  return {
-    ...(options.kafkaPartitions !== 0 && { kafkaPartitions, kafkaCleanup }),
-    ...(deadLetterNoticeQueue === reportQueueOf(name) && { deadLetterNoticeQueue }),
-  };
+/** What Kafka clients have set stays unless the file names it. */
+function keptOptions({ options }: QueueManifest, old: QueueConfig): QueueConfig {
+  const { kafkaPartitions, kafkaCleanup } = old;
+  return options.kafkaPartitions === 0 ? {} : { kafkaPartitions, kafkaCleanup };
 }
 
 /** The options while the configs change. One side's retention under the other's policy could remove records that both keep. */

@@ -5,7 +5,6 @@ import { createConnection } from '../core/connection.ts';
 import type { Connection } from '../core/connection.ts';
 import { invalidArgument, messageOf } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
-import { FanOutRows } from '../features/fan-out/rows.ts';
 import { Jobs } from '../features/jobs/jobs.ts';
 import { isJobMessage, markFinal, runningJobs } from '../features/jobs/own-acks.ts';
 import { isLongResult, requireLongResults } from '../features/jobs/values.ts';
@@ -60,7 +59,6 @@ export class Consumers {
   readonly acks: Acks;
   readonly claims = new Claims();
   readonly jobRoutes: Jobs;
-  readonly fanOutRows: FanOutRows;
   readonly #workers = new Set<Stoppable>();
   #isClosing = false;
 
@@ -68,7 +66,6 @@ export class Consumers {
     this.connection = connection;
     this.acks = new Acks(connection);
     this.jobRoutes = new Jobs(connection);
-    this.fanOutRows = new FanOutRows(connection);
   }
 
   /** Creates and runs the worker of one queue, or of a label. */

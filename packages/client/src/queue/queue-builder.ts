@@ -25,10 +25,6 @@ import { pop } from '../consume/pop.ts';
 import type { PopResult } from '../consume/pop.ts';
 import type { ClientParts } from '../core/client-parts.ts';
 import { invalidArgument, QueenError } from '../errors.ts';
-import { consumeChildren } from '../features/fan-out/consume.ts';
-import type { FanOutProgress } from '../features/fan-out/convention.ts';
-import { sendFanOut, submitFanOut } from '../features/fan-out/send.ts';
-import type { FanOutOptions, FanOutStart, SubmitFanOutOptions } from '../features/fan-out/send.ts';
 import { JobHandle } from '../features/jobs/handle.ts';
 import { submitJob } from '../features/jobs/submit.ts';
 import type { SubmitOptions } from '../features/jobs/encode.ts';
@@ -278,50 +274,6 @@ export class QueueBuilder<
     const handle: Handler<ConsumedMessage> = (message, context) =>
       responder.handle(message, context);
     const consumer = consumers.consume({ ...settings, each: true }, handle, options);
-    return consumer as unknown as Consumer<Output, ConsumedMessage<Output>>;
-  }
-
-  /**
-   * Sends children for the builder's group. When all have ended, `doneQueue` gets one message with their counts.
-   *
-   * @example
-   * await queen.queue('pages').group('render').fanOut(pages, { id: 'book-7', doneQueue: 'books' });
-   */
-  async fanOut(payloads: readonly Input[], options: FanOutOptions<Input>): Promise<FanOutStart> {
-    return sendFanOut(this.#parts, { ...this.settings, queue: this.#queue }, payloads, options);
-  }
-
-  /**
-   * Like {@link fanOut}, as a job: its handle shows the progress and the dead children, waits for the end, and cancels it.
-   *
-   * @example
-   * const job = await queen.queue('pages').group('render').submitFanOut(pages);
-   * const { deadChildren } = await job.result();
-   */
-  async submitFanOut(
-    payloads: readonly Input[],
-    options: SubmitFanOutOptions<Input> = {},
-  ): Promise<JobHandle<FanOutProgress>> {
-    const settings = { ...this.settings, queue: this.#queue };
-    return new JobHandle(this.#parts, await submitFanOut(this.#parts, settings, payloads, options));
-  }
-
-  /** Like `each().consume()`, and also counts the children of {@link fanOut}. The handler must not ack. */
-  consumeChildren(
-    handler: Handler<ConsumedMessage<Output>>,
-    options: ConsumeOptions = {},
-  ): Consumer<Output, ConsumedMessage<Output>> {
-    const { queue, namespace, task } = this.settings;
-    if (queue === undefined && (namespace ?? task) !== undefined)
-      throw invalidArgument(
-        'consumeChildren() cannot select queues by namespace or task: call it for each queue by name',
-      );
-    const consumer = consumeChildren(
-      this.#parts,
-      { ...this.settings, queue: this.#queue },
-      handler,
-      options,
-    );
     return consumer as unknown as Consumer<Output, ConsumedMessage<Output>>;
   }
 

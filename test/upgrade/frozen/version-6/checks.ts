@@ -66,7 +66,8 @@ export async function statusesOf(queen: Queen, ids: Readonly<Record<string, stri
 
 /** At the time of the recording, on nodes with authentication. */
 export async function expectRightAfter(client: HttpClient, state: Version6State): Promise<void> {
-  const { namespace, otherJobs } = state;
+  const { namespace } = state;
+  const { fanOut: _, ...otherJobs } = state.otherJobs;
   const admin = connect(client, await sign({ role: 'admin' }));
   for (const jobs of state.queues) await expectJobsHeld(admin, jobs);
   expect(await statusesOf(admin, otherJobs)).toMatchObject({
@@ -74,7 +75,6 @@ export async function expectRightAfter(client: HttpClient, state: Version6State)
     abandoned: { state: 'removed' },
     received: { state: 'running' },
     filtered: WAITING,
-    ...('fanOut' in otherJobs && { fanOut: { state: 'running' } }),
     ...(namespace === 'checkpoint' && { lost: { state: 'completed', resultLost: true } }),
   });
 
@@ -128,18 +128,21 @@ export async function expectLater(client: HttpClient, state: Version6State): Pro
     expect(await queen.job(state.otherJobs[name]!).result()).toBe(name);
     await worker.close();
   }
-  if ('fanOut' in state.otherJobs) await expectFanOut(queen, state);
+  await expectFanOutData(queen, state);
   await expectRoutes(client, queen, state);
 }
 
-/** Only the recording of 0.5.0 names its fan-out. */
-async function expectFanOut(queen: Queen, state: Version6State): Promise<void> {
-  const worker = queen
-    .queue(`${state.namespace}.pages`)
-    .group(GROUP)
-    .consumeChildren(() => {});
-  expect(await queen.job(state.otherJobs['fanOut']!).result()).toMatchObject({ completed: 2 });
-  await worker.close();
+/** A fan-out on KV has left its row and its children. */
+async function expectFanOutData(queen: Queen, { namespace }: Version6State): Promise<void> {
+  const queue = `${namespace}.pages`;
+  const { rows } = await queen.kv.list('queen-fan-out');
+  expect(rows.map(({ value }) => value)).toContainEqual(
+    expect.objectContaining({ queue, group: GROUP, total: 2, completed: 0 }),
+  );
+  for (const [i, data] of [1, 2].entries()) {
+    const children = await queen.queue(queue).group(GROUP).partition(`fan-out-${i}`).pop();
+    expect(children).toMatchObject([{ data }]);
+  }
 }
 
 /** Each open job runs once, and no other. A seek brings no cancelled job back. */

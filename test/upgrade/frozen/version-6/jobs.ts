@@ -151,8 +151,8 @@ export async function populateOtherJobs(place: Place): Promise<Record<string, st
   await client.deleteQueue(`${namespace}.abandoned`);
   await eventually('an end', async () => (await queen.job(expired).status()).state === 'expired');
   await client.configure(`${namespace}.expired`, { maxWaitTimeSeconds: 0 });
-  // Only its messages are read back, so that no check needs the SDK's fan-outs.
-  await queue('pages').submitFanOut([1, 2]);
+  // Only releases up to 0.6.0 have fan-outs on KV.
+  await queue('pages').submitFanOut?.([1, 2]);
   return { expired, received, filtered, abandoned };
 }
 

@@ -6,7 +6,6 @@ import { invalidArgument } from '../../errors.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { withMember } from '../../input/json-text.ts';
 import { readPriority } from '../../input/priority.ts';
-import { fanOutKeyOf } from '../fan-out/convention.ts';
 import { readItem } from '../../produce/items.ts';
 import type { Destination } from '../../produce/items.ts';
 import type { SendOptions } from '../../produce/push-types.ts';
@@ -97,13 +96,9 @@ function delayMsOf(delay: number | string): number {
 function idsOf(jobs: NonNullable<SubmitOptions['dependsOn']>): string[] {
   if (!Array.isArray(jobs))
     throw invalidArgument('dependsOn must be a list of jobs or of their ids');
-  return jobs.map((job) => {
-    const id = nonEmpty('each id in dependsOn', typeof job === 'string' ? job : job?.id);
-    if (fanOutKeyOf(id) === undefined) return id;
-    throw invalidArgument(
-      `dependsOn cannot name the fan-out "${id}": depend on a job whose handler returns waitFor(children)`,
-    );
-  });
+  return jobs.map((job) =>
+    nonEmpty('each id in dependsOn', typeof job === 'string' ? job : job?.id),
+  );
 }
 
 function secondsOf(option: string, duration: string): number {

@@ -1,13 +1,10 @@
-// The handle of a job or a fan-out.
+// The handle of a job.
 
 import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument, QueenError } from '../../errors.ts';
 import { aborted } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
 import { durationMs, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
-import { countRestAsDead } from '../fan-out/collect.ts';
-import { fanOutKeyOf } from '../fan-out/convention.ts';
-import { readFanOut, waitForFanOut } from '../fan-out/job.ts';
 import { isOpen, jobNotFound } from './status.ts';
 import type { JobStatus } from './status.ts';
 import type { Waiter } from './waits.ts';
@@ -22,14 +19,13 @@ export interface ResultOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A job, or a fan-out. Each method rejects with `job_not_found` if it has no record, or no longer has one. */
+/** A job. Each method rejects with `job_not_found` if it has no record, or no longer has one. */
 export class JobHandle<Result = unknown> {
   /** Gives any client of the tenant this handle: `queen.job(id)`. */
   readonly id: string;
   /** Only from `submit()`: false if the `transactionId` or `key` named an earlier job. */
   readonly created: boolean | undefined;
   readonly #parts: ClientParts;
-  readonly #fanOutKey: string | undefined;
 
   constructor(parts: ClientParts, id: string, created?: boolean) {
     this.id = nonEmpty('the id of a job', id);
@@ -37,7 +33,6 @@ export class JobHandle<Result = unknown> {
       throw invalidArgument(`the id of a job has at most ${ID_LENGTH_MAX} characters`);
     this.created = created;
     this.#parts = parts;
-    this.#fanOutKey = fanOutKeyOf(id);
   }
 
   /** The state now, and with `payload` also the message of a job. It needs only the read-only role. */
@@ -46,12 +41,11 @@ export class JobHandle<Result = unknown> {
   ): Promise<JobStatus<Result>> {
     knownKeys('status()', options, ['payload']);
     const { jobRoutes } = this.#parts.consumers;
-    let status: JobStatus | undefined;
-    if (this.#fanOutKey !== undefined) status = await readFanOut(this.#parts, this.#fanOutKey);
     // `/jobs/counts` is another route, and no job has that id.
-    else if (options.payload && this.id !== 'counts')
-      status = await jobRoutes.send<JobStatus>(api`/jobs/${this.id}?payload=true`);
-    else status = await jobRoutes.read(this.id);
+    let status =
+      options.payload && this.id !== 'counts'
+        ? await jobRoutes.send<JobStatus>(api`/jobs/${this.id}?payload=true`)
+        : await jobRoutes.read(this.id);
     if (status === undefined) throw jobNotFound(this.id);
     if (status.unreadable) status = await this.#readAlone();
     return status as JobStatus<Result>;
@@ -89,11 +83,6 @@ export class JobHandle<Result = unknown> {
     knownKeys('cancel()', options, ['force']);
     const { force = false } = options;
     if (typeof force !== 'boolean') throw invalidArgument('force must be true or false');
-    if (this.#fanOutKey !== undefined) {
-      if (force) throw invalidArgument('a fan-out cannot be cancelled by force: leave out force');
-      await countRestAsDead(this.#parts, this.#fanOutKey, 'cancelled');
-      return (await this.status()).state === 'cancelled';
-    }
     const { jobRoutes } = this.#parts.consumers;
     if (force) await jobRoutes.require('compactJobs', 'a forced cancellation');
     const path = api`/jobs/${this.id}/cancel` + (force ? '?force=true' : '');
@@ -110,8 +99,6 @@ export class JobHandle<Result = unknown> {
     knownKeys('retry()', options, ['dependents']);
     const { dependents = false } = options;
     if (typeof dependents !== 'boolean') throw invalidArgument('dependents must be true or false');
-    if (this.#fanOutKey !== undefined)
-      throw invalidArgument('a fan-out cannot be retried: replay the dead letters of its children');
     const { jobRoutes } = this.#parts.consumers;
     if (dependents) await jobRoutes.require('pipelines', 'a retry with dependents');
     const path = api`/jobs/${this.id}/retry` + (dependents ? '?dependents=true' : '');
@@ -142,10 +129,7 @@ export class JobHandle<Result = unknown> {
       waiter.resolve(status);
     };
     const begin = (): void => {
-      endWait =
-        this.#fanOutKey === undefined
-          ? parts.consumers.jobRoutes.wait(this.id, { resolve, reject })
-          : waitForFanOut(parts, this.#fanOutKey, { resolve, reject });
+      endWait = parts.consumers.jobRoutes.wait(this.id, { resolve, reject });
     };
     const onAbort = (): void => reject(aborted(signal!));
     const cancelTimer =

@@ -4,7 +4,6 @@ import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument } from '../../errors.ts';
 import { api, queryString } from '../../http/paths.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
-import { listFanOuts } from '../fan-out/job.ts';
 import { JOB_STATES, isOpen } from './status.ts';
 import type { JobCounts, JobState, JobStatus } from './status.ts';
 import { JOBS_MAX } from './waits.ts';
@@ -20,8 +19,6 @@ export interface JobListOptions {
   readonly after?: string | null | undefined;
   /** Default 100, at most 1,000. */
   readonly limit?: number | undefined;
-  /** Lists those of `submitFanOut()` instead: first the open ones, then those that have ended, each oldest first. */
-  readonly fanOuts?: boolean | undefined;
 }
 
 /** A page of jobs. `nextAfter` is null on the last. */
@@ -44,26 +41,12 @@ const REMOVAL_MS = 600_000;
 
 /** Reads one page. It goes on through the empty pages that the broker returns during a long search. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
-  knownKeys('listJobs()', options, [
-    'queue',
-    'state',
-    'partition',
-    'parent',
-    'after',
-    'limit',
-    'fanOuts',
-  ]);
-  const { queue, state, partition, parent, after, limit = 100, fanOuts } = options;
+  knownKeys('listJobs()', options, ['queue', 'state', 'partition', 'parent', 'after', 'limit']);
+  const { queue, state, partition, parent, after, limit = 100 } = options;
   const page = {
     after: after ?? undefined,
     limit: Math.min(wholeNumber('limit', limit, 1), JOBS_MAX),
   };
-  if (fanOuts) {
-    if ((queue ?? state ?? partition ?? parent) === undefined) return listFanOuts(parts, page);
-    throw invalidArgument(
-      'fan-outs cannot be filtered: leave out queue, state, partition and parent',
-    );
-  }
   if (queue !== undefined) nonEmpty('queue', queue);
   if (partition !== undefined) identifier('partition', partition);
   if (state !== undefined && !JOB_STATES.includes(state))

@@ -32,12 +32,11 @@ export interface JobStatus<Result = unknown> {
   readonly id: string;
   readonly state: JobState;
   readonly queue: string;
-  /** Absent in a fan-out, as are the attempts and all times but `updatedAt`. */
   readonly partition?: string | undefined;
   /** Absent if the workers of any group may complete the job. */
   readonly group?: string | undefined;
   readonly key?: string | undefined;
-  /** What the handler reported last. In a fan-out, a `FanOutProgress`. */
+  /** What the handler reported last. */
   readonly progress?: unknown;
   /** What the handler returned. */
   readonly result?: Result | undefined;

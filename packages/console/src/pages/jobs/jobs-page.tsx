@@ -1,10 +1,9 @@
-// Jobs by state, queue and partition; or the fan-outs; or the job with an id.
+// Jobs by state, queue and partition, or the job with an id.
 
 import type { JobListOptions, JobPage } from '@queen-ts/client';
 import { JOB_STATES } from '@queen-ts/client/internal';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
-import { links } from '../../app/links.ts';
 import { hrefWith, useAddress } from '../../app/location.ts';
 import { queen } from '../../broker/client.ts';
 import { useQueues } from '../../broker/queries.ts';
@@ -13,7 +12,6 @@ import { Search } from '../../ui/fields.tsx';
 import { Card, Page } from '../../ui/page.tsx';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { CursorPager, PAGE_SIZE } from '../../ui/table.tsx';
-import { SwitchNotice } from '../state/switch-notice.tsx';
 import { findJob } from './find-job.ts';
 import { JobDrawer } from './job-drawer.tsx';
 import { JobTable } from './job-table.tsx';
@@ -21,7 +19,6 @@ import { TONES } from './job-values.tsx';
 import { RemoveJobs } from './remove-jobs.tsx';
 
 const CODE = `const job = await queen.queue('reports').submit({ month: 5 });`;
-const FAN_OUT_CODE = `await queen.queue('pages').submitFanOut([1, 2, 3]);`;
 
 /** These have a count only while there are such jobs. */
 const RARE_STATES = new Set(['purged', 'expired', 'erased', 'removed']);
@@ -29,11 +26,9 @@ const RARE_STATES = new Set(['purged', 'expired', 'erased', 'removed']);
 /** The page. */
 export function JobsPage(): ReactNode {
   const { params } = useAddress();
-  const { id, job, after, show, queue } = params;
+  const { id, job, after, queue } = params;
   const state = JOB_STATES.find((it) => it === params['state']);
-  const fanOuts = show === 'fan-outs';
-  const filter = fanOuts ? { fanOuts } : { queue, state, partition: params['partition'] };
-  const noun = fanOuts ? 'fan-out' : 'job';
+  const filter = { queue, state, partition: params['partition'] };
   const queryKey = ['jobs', id, after, filter];
   const list = useQuery({
     queryKey,
@@ -41,21 +36,13 @@ export function JobsPage(): ReactNode {
       id ? pageOf(id.trim()) : queen.listJobs({ ...filter, after, limit: PAGE_SIZE }),
     placeholderData: keepPreviousData,
   });
-  const actions = (
-    <>
-      {!fanOuts && <RemoveJobs queue={queue} state={state} />}
-      <a className="button" href={links.jobs(fanOuts ? {} : { show: 'fan-outs' })}>
-        {fanOuts ? 'Show jobs' : 'Show fan-outs'}
-      </a>
-    </>
-  );
   return (
-    <Page title={fanOuts ? 'Fan-outs' : 'Jobs'} actions={actions}>
-      {fanOuts ? <SwitchNotice of="kvEnabled" /> : <Counts {...filter} />}
+    <Page title="Jobs" actions={<RemoveJobs queue={queue} state={state} />}>
+      <Counts {...filter} />
       <Card>
         <div className="card-body row job-filters">
-          {!fanOuts && <QueueFilter queue={queue} />}
-          {!fanOuts && <Search label="Partition" param="partition" />}
+          <QueueFilter queue={queue} />
+          <Search label="Partition" param="partition" />
           <Search label="Job id" param="id" />
         </div>
         <Loaded query={list}>
@@ -64,13 +51,11 @@ export function JobsPage(): ReactNode {
               {rows.length > 0 ? (
                 <JobTable key={JSON.stringify(queryKey)} rows={rows} nowMs={list.dataUpdatedAt} />
               ) : id || after || queue || state || filter.partition ? (
-                <Empty title={`No ${noun} matches`}>
-                  A {noun} is listed until its record expires.
-                </Empty>
+                <Empty title="No job matches">A job is listed until its record expires.</Empty>
               ) : (
-                <Empty title={`There are no ${noun}s`} code={fanOuts ? FAN_OUT_CODE : CODE} />
+                <Empty title="There are no jobs" code={CODE} />
               )}
-              {!id && <CursorPager summary={plural(rows.length, noun)} next={nextAfter} />}
+              {!id && <CursorPager summary={plural(rows.length, 'job')} next={nextAfter} />}
             </>
           )}
         </Loaded>

@@ -55,7 +55,6 @@ export function planConfigure(
   const { kafkaCleanup = !ended && known?.options.kafkaCleanup === true } = command.options;
   const options = clamp(
     patchQueueOptions(base, {
-      ...fanOutOption(known),
       ...changes,
       kafkaPartitions,
       kafkaCleanup,
@@ -130,14 +129,6 @@ export function turnsEncryptionOff(
 export function encryptionMustStay(queue: string): Refused {
   const message = `the request would turn encryption off for queue ${JSON.stringify(queue)}, which QUEEN_ENCRYPTION_FORBID_OFF forbids: send encryptionEnabled: true`;
   return { kind: 'refused', code: 'bad_request', message };
-}
-
-/** A replacement keeps the notice queue that the SDK's `fanOut()` has set, because open fan-outs depend on it. */
-function fanOutOption(queue: QueueState | undefined): ConfigureCommand['options'] {
-  const deadLetterNoticeQueue = `${queue?.name}.fan-out`;
-  return queue?.options.deadLetterNoticeQueue === deadLetterNoticeQueue
-    ? { deadLetterNoticeQueue }
-    : {};
 }
 
 function clamp(options: QueueOptions): QueueOptions {
