@@ -106,12 +106,10 @@ class Run {
     this.#driver.cycle(() => this.#driver.engine.planDue());
   }
 
-  /** Deletes the record of a cancelled job, as a client of release 0.4.0 can. */
+  /** Removes the records of the cancelled jobs. */
   forget(): void {
-    const key = this.#log.findLast((it) => it.isCancelled)?.id;
-    if (key === undefined) return;
-    const ops = [{ op: 'delete', ns: 'queen-jobs', key, expect: undefined, required: false }];
-    expect(this.#driver.plan({ kind: 'kv', ops }).kind).toBe('kv');
+    const command = { kind: 'removeJobs', queue: 'q', state: 'cancelled', olderThanUs: 0 };
+    expect(this.#driver.plan(command).kind).not.toBe('refused');
   }
 
   /** An id is found or refused, with or without its record. */

@@ -106,7 +106,6 @@ export {
   readJobSummary,
   readJobTotals,
 } from './features/jobs/queries/read.ts';
-export { readMissedTime } from './legacy/job-kv-view/index.ts';
 export { readWatchedJob } from './features/jobs/queries/watched.ts';
 export type { WatchedJob } from './features/jobs/queries/watched.ts';
 export { readDependencies } from './features/jobs/queries/results.ts';

@@ -346,37 +346,28 @@ describe('at the limit of partitions', () => {
   );
 });
 
-describe.each([6, undefined])('large job records at cluster version %s', (version) => {
+describe.each([6, 7])('large job records at cluster version %s', (version) => {
   const COMMAND_BYTES = 1024 * 1024;
 
-  function putRecords(driver, state, length) {
-    const value = JSON.stringify({
-      state,
-      queue: 'q',
-      partition: 'p',
-      ttlSeconds: 600,
-      keepSeconds: 600,
-      more: 'x'.repeat(length),
-    });
-    for (const i of range(100)) {
-      const put = {
-        op: 'put',
-        ns: 'queen-jobs',
-        key: `j${i}`,
-        value,
-        ttlSeconds: 600,
-        required: false,
-      };
-      driver.plan({ kind: 'kv', ops: [put] });
+  function grow(driver, { messages }) {
+    const progress = JSON.stringify('x'.repeat(50_000));
+    for (const [i, { lease, receipt }] of messages.entries()) {
+      const holder = receipt ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
+      driver.plan({ kind: 'changeJob', id: `j${i}`, action: 'progress', progress, ...holder });
     }
   }
 
+  /** Only the rows of release 0.4.0 can make a waiting job large. */
   function startLarge(length = 50_000) {
-    const scene = start({ commandBytesMax: COMMAND_BYTES }, version);
-    scene.driver.push(
-      range(100).map((i) => ({ queue: 'q', partition: 'p', id: `queen-job:j${i}` })),
-    );
-    putRecords(scene.driver, 'waiting', length);
+    const scene = start({ commandBytesMax: COMMAND_BYTES }, 5);
+    const { driver, engine, pass } = scene;
+    driver.push(range(100).map((i) => ({ queue: 'q', partition: 'p', id: `queen-job:j${i}` })));
+    const terms = { queue: 'q', partition: 'p', ttlSeconds: 600, keepSeconds: 600 };
+    const value = JSON.stringify({ state: 'waiting', ...terms, more: 'x'.repeat(length) });
+    const put = { op: 'put', ns: 'queen-jobs', value, ttlSeconds: 600, required: false };
+    for (const i of range(100)) driver.plan({ kind: 'kv', ops: [{ ...put, key: `j${i}` }] });
+    driver.cycle(() => engine.planClusterVersion(version));
+    pass(1);
     return { ...scene, counts: scene.engine.state.feature(Jobs).lists.counts };
   }
 
@@ -408,7 +399,7 @@ describe.each([6, undefined])('large job records at cluster version %s', (versio
   ])('that have grown since their pop do not stop %s', (_, end, expected) => {
     const { driver, engine, pass, counts } = startLarge(1);
     const popped = driver.pop({ queue: 'q', group: 'g', batch: 100 });
-    putRecords(driver, 'running', 50_000);
+    grow(driver, popped);
     end(driver, popped);
     pass(1);
     expect(counts.slice(0, 3)).toEqual(expected);
@@ -421,7 +412,7 @@ describe.each([6, undefined])('large job records at cluster version %s', (versio
       const { driver, counts } = startLarge(1);
       if (mode === 'pop mode') setMode(driver, { group: 'g' });
       const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 100 });
-      putRecords(driver, 'running', 50_000);
+      grow(driver, { messages });
       const items = messages.map((it) => ({
         ...it,
         partition: it.partitionNumber,

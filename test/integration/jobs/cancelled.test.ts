@@ -11,7 +11,9 @@ describe.each(['ordered', 'pop'])('in %s mode, a seek delivers no cancelled job'
     await submit({ id: 'a', ttlSeconds: 1 }, 'b');
     await post('/jobs/a/cancel');
     await pop('autoAck=true');
-    await (how === 'expired' ? clock.advance(3000) : send('DELETE', '/kv/queen-jobs/a'));
+    await (how === 'expired'
+      ? clock.advance(3000)
+      : send('DELETE', '/jobs?queue=q&state=cancelled'));
     await post(`${GROUP}/seek`, START);
     expect([await states('a'), await pop()]).toMatchObject(['', [{ data: 'b' }]]);
     expect(await pop('consumerGroup=audit&batch=9')).toHaveLength(2);

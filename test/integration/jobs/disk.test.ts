@@ -17,7 +17,7 @@ test('payloads, progress, results and errors are encrypted, and leave the disk w
   const open = () => startBroker({ dir, env: { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) } });
   let broker = await open();
   onTestFinished(() => broker.close().then(() => rmSync(dir, { recursive: true })));
-  const { send, get, post, submit, pop, ack, job } = callsOf((path, init) =>
+  const { send, post, submit, pop, ack, job } = callsOf((path, init) =>
     fetch(broker.url + path, init),
   );
   const queues = ['sealed', 'shared', 'plain'];
@@ -56,7 +56,6 @@ test('payloads, progress, results and errors are encrypted, and leave the disk w
     result: secret,
   });
   expect((await job('sealed-held?payload=true')).payload).toBe(secret);
-  expect((await get('/kv/queen-jobs/sealed')).value.result).toBe(secret);
 
   await send('DELETE', '/resources/queues/plain/partitions/Default');
   const { index } = await post('/system/clear-disks', {});

@@ -115,10 +115,6 @@ describe.each([false, true])('with encryption %s', (encryptionEnabled) => {
     expect((await node.pop())[0].data === payload).toBe(true);
     expect((await node.get('/jobs/held/results')).results[0] === result).toBe(true);
     expect((await node.job('b')).error).toBe(error);
-    expect((await node.get('/kv/queen-jobs/a')).value).toMatchObject({
-      state: 'removed',
-      error: expect.stringContaining('too large'),
-    });
   });
 });
 
@@ -163,19 +159,6 @@ test.each([false, true])(
     await node.post('/jobs/b/cancel?force=true');
     await node.ack(messages[1]);
     expect(await node.states('a b c')).toBe('completed cancelled completed');
-  },
-);
-
-test.each([{ id: 'a' }, { transactionId: 't' }])(
-  'a transaction cannot delete a record and get that job for %j',
-  async (name) => {
-    const node = await start({ dedupWindowSeconds: 0 });
-    await node.submit({ id: 'a', transactionId: 't' });
-    await node.ack((await node.pop())[0], { result: 1 });
-    const kv = [{ op: 'delete', ns: 'queen-jobs', key: 'a' }];
-    const jobs = [{ queue: 'q', payload: 0, ...name }];
-    expect((await node.post('/transaction', { kv, jobs })).code).toBe('bad_request');
-    expect(await node.states('a')).toBe('completed');
   },
 );
 

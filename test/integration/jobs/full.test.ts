@@ -168,7 +168,6 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     const listed = (await node.get('/jobs?queue=q&state=completed&limit=100')).jobs;
     expect(listed.map(({ id, result }) => result === resultOf(id))).toEqual(ids.map(() => true));
     expect(await node.queen.job('j79').result()).toBe(resultOf('j79'));
-    expect((await node.get('/kv/queen-jobs/j79')).value.result).toBe(resultOf('j79'));
     const { text: results } = await node.get('/jobs/sum/results');
     for (const id of ids.slice(-2)) expect(results).toContain(resultOf(id));
     expect((await node.operator.get('/resources/state-budget')).usedRatio).toBeLessThan(1.1);
@@ -205,40 +204,6 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
   });
 });
 
-async function completedThroughKv(env = {}) {
-  const node = await small(undefined, 'ordered', env);
-  await node.submit({ id: 'open', queue: 'other' }, 'a', 'b');
-  await fill(node, (_, length) => blocked('large', length));
-  await node.pop();
-  for (const id of ['a', 'b']) {
-    const { value } = await node.get(`/kv/queen-jobs/${id}`);
-    const completed = { ...value, state: 'completed', result: text(40_000) };
-    const body = { value: completed, ttlSeconds: 60 };
-    expect((await node.send('PUT', `/kv/queen-jobs/${id}`, body)).status).toBe(200);
-  }
-  expect((await node.job('a')).result).toHaveLength(40_000);
-  return node;
-}
-
-test('a worker of release 0.4.0 writes its result through KV while the budget is full', async () => {
-  const node = await completedThroughKv();
-  expect((await node.job('b')).result).toBe(text(40_000));
-  expect((await node.get('/kv/queen-jobs/b')).value).toMatchObject({
-    state: 'completed',
-    result: text(40_000),
-  });
-});
-
-test('at cluster version 6, such a worker sees that its result had no room', async () => {
-  const node = await completedThroughKv(VERSION_6);
-  expect(await node.job('b')).toMatchObject({ state: 'completed', resultLost: true });
-  // Such a client would take `completed` for a job that returned nothing.
-  expect((await node.get('/kv/queen-jobs/b')).value).toMatchObject({
-    state: 'removed',
-    error: expect.stringContaining('not stored'),
-  });
-});
-
 test('a transaction that acks may grow a large namespace, and one that does not is refused', async () => {
   const node = await small();
   await node.submit({ id: 'open', queue: 'other' }, 'a');
@@ -263,14 +228,12 @@ test.each([
   await node.operator.post('/resources/quota', { tenant: 'acme', ...quota });
   const [a, b, c] = await node.pop();
   const { leaseId } = a;
-  const { value } = await node.get('/kv/queen-jobs/c');
-  const row = { value: { ...value, state: 'completed', result: 1 }, ttlSeconds: 60 };
   const responses = [
     await node.post('/jobs/a/progress', { leaseId, progress: text(500) }),
     await node.ack(a, { result: 1 }),
     await node.post('/jobs/b/complete', { leaseId, result: 1 }),
     await node.ack(b),
-    await node.send('PUT', '/kv/queen-jobs/c', row),
+    await node.post('/jobs/c/complete', { leaseId, result: 1 }),
     await node.ack(c),
   ];
   expect(responses.map(({ status }) => status)).toEqual(Array(6).fill(200));

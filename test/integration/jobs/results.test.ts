@@ -4,26 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { start } from './over-http.ts';
 
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
-  test.each([0, 5000])(
-    'waits and dependents get a result that is put %d ms after its ack',
-    async (ms) => {
-      const { broker, submit, pop, ack, get, send, clock, job } = await start({}, mode);
-      await submit('a', { id: 'b', dependsOn: ['a'] });
-      const result = broker.connect().job('a').result();
-      const [message] = await pop();
-      const { value } = await get('/kv/queen-jobs/a');
-      const put = (change) =>
-        send('PUT', '/kv/queen-jobs/a', { value: { ...value, ...change }, ttlSeconds: 60 });
-      await ack(message);
-      if (ms > 0) await put({ state: 'running' });
-      await clock.advance(ms + 100);
-      expect((await job('b')).waitingFor).toBe('dependencies');
-      await put({ state: 'completed', result: 7 });
-      await clock.advance(100);
-      expect([await result, await pop()]).toMatchObject([7, [{ data: 'b' }]]);
-    },
-  );
-
   test('a job that is completed before its ack neither runs again nor fails', async () => {
     const env = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
     const { submit, pop, ack, get, post, clock } = await start(

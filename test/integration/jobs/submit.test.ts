@@ -94,8 +94,8 @@ test('bad input names its cause, and stores nothing', async () => {
     expect((await get(`/jobs?${query}`)).status).toBe(400);
 });
 
-test('lists are newest first under every filter, also through KV', async () => {
-  const { submit, post, get, send } = await start();
+test('lists are newest first under every filter', async () => {
+  const { submit, post, get } = await start();
   await submit(
     'a',
     { id: 'b', partition: 'p' },
@@ -121,13 +121,24 @@ test('lists are newest first under every filter, also through KV', async () => {
     cancelled: 1,
     failed: 0,
   });
-  await send('PUT', '/kv/queen-jobs/c', { value: 'no job', forever: true });
-  expect(
-    await post('/resources/kv/list', { namespace: 'queen-jobs', after: 'a', limit: 3 }),
-  ).toMatchObject({
-    rows: [{ key: 'b', value: { state: 'cancelled' } }, { value: 'no job' }, { key: 'd' }],
-    nextAfter: 'd',
-  });
+});
+
+test('KV shows no job, and refuses a write to their namespace', async () => {
+  const { submit, get, post, send, states } = await start();
+  await submit('a');
+  const value = { state: 'waiting', queue: 'q', partition: 'p', ttlSeconds: 60, keepSeconds: 60 };
+  const row = { ns: 'queen-jobs', key: 'b', ttlSeconds: 60 };
+  const refused = [
+    await send('PUT', '/kv/queen-jobs/a', { value, ttlSeconds: 60 }),
+    await send('PUT', '/kv/queen-jobs/b', { value: 'no job', ttlSeconds: 60 }),
+    await post('/transaction', { kv: [{ op: 'put', ...row, value }] }),
+    await post('/transaction', { kv: [{ op: 'incr', ...row, delta: 1 }] }),
+  ];
+  for (const { text } of refused) expect(text).toContain('queen-jobs is reserved');
+  expect(await get('/kv/queen-jobs/a')).toMatchObject({ found: false });
+  expect((await post('/resources/kv/list', { namespace: 'queen-jobs' })).rows).toEqual([]);
+  await send('DELETE', '/kv/queen-jobs/a');
+  expect(await states('a')).toBe('waiting');
 });
 
 test('a tenant with many queues lists each job once', async () => {

@@ -84,9 +84,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
       await act(parts);
       await parts.clock.advance(10_000);
       expect(await end).toBe(code);
-      expect((await parts.queen.kv.get('queen-jobs', job.id)).value).toMatchObject({
-        state: code?.slice(4) ?? 'completed',
-      });
+      expect((await job.status()).state).toBe(code?.slice(4) ?? 'completed');
     },
   );
 });

@@ -1,5 +1,5 @@
-// A producer and a worker of release 0.4.0, which keep each job's record as a KV row. They go on through an upgrade,
-// in which the leader must adopt every row with its message.
+// A producer and a worker of release 0.4.0, which keep each job's record as a KV row. They stop at an upgrade,
+// in which the leader must adopt every row with its message. A newer worker then completes the jobs.
 
 import { completed } from '@queen-ts/engine';
 import { readJobsById } from '@queen-ts/engine/internal';
@@ -66,7 +66,7 @@ export class JobRowClients {
       this.#isDone = this.#isOver && this.#unfinished === undefined;
       if (this.#isDone) return;
       if (!this.#cluster.isFounded) return this.start();
-      const submits = !this.#isOver && runner.dice.chance(0.6);
+      const submits = !this.#isOver && !this.#hasJobs && runner.dice.chance(0.6);
       runner.run(submits ? this.#submit() : this.#work(), () => this.start());
     });
   }
@@ -80,16 +80,17 @@ export class JobRowClients {
     const length = dice.between(1, 2);
     const items = Array.from({ length }, () => this.#user.item(QUEUE, dice.pick(ENTITIES)));
     for (const item of items) this.#sent.set(item.id, item);
-    const outcome = yield* this.#user.submitJobRows(items, 0);
+    const outcome = yield* this.#user.submitJobRows(items);
     if (outcome?.kind === 'transaction' && !this.#hasJobs)
       this.#rows.push(...items.map(({ id }) => id));
   }
 
-  /** Once all rows are adopted, half of the acks are those of a newer worker, which writes no row. */
+  /** Once all rows are adopted, a newer worker acks, which writes no row. */
   *#work(): Script {
     const user = this.#user;
     const { dice } = this.#runner;
-    const isNewer = this.#hasJobs && this.#unadopted() === undefined && dice.chance(0.5);
+    const isNewer = this.#hasJobs;
+    if (isNewer && this.#unadopted() !== undefined) return;
     const pop = yield* user.pop({ queue: QUEUE, batch: 2 });
     if (pop?.kind !== 'pop' || pop.claims.length === 0 || dice.chance(0.1)) return;
     const items = user.messagesOf(pop).map(({ job }) => this.#sent.get(job!)!);

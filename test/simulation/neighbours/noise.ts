@@ -82,7 +82,6 @@ export class NoisyUser extends User {
     };
     const producers: [Act, number][] = [
       [(queue) => this.#submit(queue), 9],
-      [(queue) => this.#submitRows(queue), 5],
       [(queue) => this.send(scene.push(this.#items(queue)), this.#producer), 1],
       [(queue) => this.setTimers(this.#items(queue), this.#delayUs(), this.#producer), 1],
       [(queue) => this.pushLater(this.#items(queue), this.#delayUs(), this.#producer), 1],
@@ -196,11 +195,6 @@ export class NoisyUser extends User {
     const { ids } = yield* this.submitJobs(items.slice(0, length), this.#producer);
     this.#jobs.push(...ids);
     keys.push(...items.flatMap(({ id, key }) => (key && ids.includes(id) ? key : [])));
-  }
-
-  #submitRows(queue: string): Script<unknown> {
-    const bytes = this.#bytes(REQUEST_MAX.kvValueBytes);
-    return this.submitJobRows(this.#items(queue, bytes + 1), bytes);
   }
 
   #putValues(): Script<unknown> {

@@ -77,9 +77,9 @@ export class User {
   }
 
   /** Submits jobs as the SDK of release 0.4.0 does: a KV row and a message in one transaction. */
-  *submitJobRows(items: readonly Item[], extraBytes: number): Script<Outcome | undefined> {
+  *submitJobRows(items: readonly Item[]): Script<Outcome | undefined> {
     const { scene } = this;
-    const fields = { state: 'waiting', note: 'x'.repeat(extraBytes) };
+    const fields = { state: 'waiting' };
     const ops = items.map((item) => ({ ...this.#putRow(item, fields), expect: 0, required: true }));
     const acknowledge = this.submits.submitting(this.tenant, items);
     const outcome = yield* this.send({

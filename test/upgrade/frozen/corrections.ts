@@ -1,5 +1,6 @@
 // Release 0.4.0 counts a cancelled job as pending. From cluster version 6 on, the job's group moves past it.
 // Release 0.5.0 has larger indexes of jobs, which count as a tenant's KV bytes.
+// It also shows jobs as KV rows, whose values are now read from the jobs.
 // Those are the only changes that an upgrade may make to the recorded responses.
 
 import { expect } from 'vitest';
@@ -24,6 +25,7 @@ const JOB_INDEXES = {
 };
 
 const QUEUES = '/api/v1/resources/queues';
+const JOB_ROWS = '/api/v1/kv/queen-jobs/';
 const POSITIONS = '/api/v1/consumer-groups/positions';
 
 /** Like `expectResponses`, for a node that raises the cluster version. */
@@ -40,11 +42,18 @@ export async function expectUpgraded(
   await expectResponses(client, reads);
 }
 
-/** A copy of the reads, with the sizes that this build gives at any cluster version. */
+/** A copy of the reads, with the sizes and routes that this build has at any cluster version. */
 export function withCurrentSizes(release: string, recorded: readonly Read[]): readonly Read[] {
   const reads = structuredClone(recorded);
-  if (clusterVersionOf(release) === 6) for (const read of reads) shrinkJobIndexes(read);
-  return reads;
+  if (clusterVersionOf(release) !== 6) return reads;
+  for (const read of reads) shrinkJobIndexes(read);
+  return reads.map((read) => (read.path.startsWith(JOB_ROWS) ? asReadOfJob(read) : read));
+}
+
+function asReadOfJob({ response }): Read {
+  const { state, queue, partition, group } = response.value;
+  const id = response.key;
+  return { path: `/api/v1/jobs/${id}`, response: { id, state, queue, partition, group } };
 }
 
 function shrinkJobIndexes({ path, response }) {

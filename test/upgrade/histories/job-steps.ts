@@ -34,16 +34,7 @@ export function fillJobs(driver: EngineDriver): void {
     progress: '1',
   });
   plan(driver, { kind: 'changeJob', id: 'unwanted', action: 'cancel' });
-  plan(driver, {
-    kind: 'kv',
-    ops: [{ op: 'delete', ns: 'queen-jobs', key: 'unwanted', required: false }],
-  });
-  const value =
-    '{"state":"completed","queue":"bare","partition":"p","ttlSeconds":9,"keepSeconds":9}';
-  plan(driver, {
-    kind: 'kv',
-    ops: [{ op: 'put', ns: 'queen-jobs', key: 'row', value, ttlSeconds: 86_400, required: false }],
-  });
+  plan(driver, { kind: 'removeJobs', queue: at.queue, state: 'cancelled', olderThanUs: 0 });
   plan(driver, jobsCommand([{ queue: 'bare' }], driver.mintId()));
   driver.ack(
     driver.pop({ queue: 'bare' }).messages.map((it) => ({ ...it, partition: it.partitionNumber })),

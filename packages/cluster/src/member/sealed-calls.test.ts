@@ -5,9 +5,6 @@ import { BrokerError, SEALING } from '@queen-ts/protocol';
 import { expect, test, vi } from 'vitest';
 import { TestMembers } from '../testing/test-members.ts';
 
-const ROW = { ns: 'queen-jobs', key: 'a', required: false };
-const RECORD = { state: 'completed', queue: 'q', partition: 'p', ttlSeconds: 99, keepSeconds: 99 };
-
 const inverted = (bytes: Uint8Array) => Uint8Array.from(bytes, (it) => ~it);
 
 /** A follower whose client holds the job `a`. */
@@ -27,19 +24,17 @@ async function start(sealing) {
   const ack = (more) => ackCommand([{ ...item, ...more }], { hashKey: follower.broker.hashKey });
   const result = '"secret"';
   const completion = { ...ack({}), reports: [{ result }] };
-  const value = JSON.stringify({ ...RECORD, result: 'secret' });
   const commands = {
     ack: completion,
     failure: ack({ status: 'failed', error: 'secret' }),
     transaction: { kind: 'transaction', transactionId: [4, 3, 2, 1], acks: [completion] },
     progress: { kind: 'changeJob', id: 'a', action: 'progress', leaseId, progress: result },
-    put: { kind: 'kv', ops: [{ op: 'put', ...ROW, value, ttlSeconds: 99 }] },
   };
   return { follower, submit, commands, open };
 }
 
-test.each(['ack', 'failure', 'transaction', 'progress', 'put'])(
-  'neither the %s nor a read of the record shows its data',
+test.each(['ack', 'failure', 'transaction', 'progress'])(
+  'the %s does not show its data',
   async (name) => {
     const { follower, submit, commands } = await start(SEALING.SEALED);
     const request = follower.transport.request.bind(follower.transport);
@@ -50,10 +45,8 @@ test.each(['ack', 'failure', 'transaction', 'progress', 'put'])(
       traffic.push(Buffer.from(response));
       return response;
     });
-    await submit(commands[name]);
-    const { results } = await submit({ kind: 'kvRead', ops: [{ op: 'get', ...ROW }] });
-    expect(results[0].rows[0].value).toContain('secret');
-    expect(traffic.length).toBeGreaterThanOrEqual(4);
+    expect((await submit(commands[name])).kind).not.toBe('refused');
+    expect(traffic.length).toBeGreaterThanOrEqual(2);
     expect(Buffer.concat(traffic).includes('secret')).toBe(false);
   },
 );

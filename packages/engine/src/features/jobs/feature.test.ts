@@ -131,12 +131,23 @@ test('records from before the upgrade end rightly', () => {
   expect([job('dead').state, job('waiting').state]).toEqual(['completed', 'completed']);
 });
 
-test('an old reader cannot end a delayed job by a guess, but can cancel it', () => {
-  const { driver, submit, job } = start();
-  submit(1, () => ({ id: 'a', delayMs: 1000 }));
-  expect(driver.plan(putOf('a', { state: 'erased' })).results[0].lost).toBe('version');
-  driver.plan(putOf('a', { state: 'cancelled' }));
-  expect(job('a').state).toBe('cancelled');
+test('a plain row in the namespace of jobs can be read and deleted, but not written', () => {
+  const { driver, engine, finish } = start({}, 5);
+  const plan = (op: string, key: string) =>
+    driver.plan({
+      kind: 'kv',
+      ops: [{ op, ns: 'queen-jobs', key, ...(op === 'delete' && { required: false }) }],
+    });
+  driver.plan(putOf('plain', { state: 'no record' }));
+  driver.plan(putOf('record'));
+  driver.cycle(() => engine.planClusterVersion(6));
+  expect(plan('delete', 'record').code).toBe('kv_bad_request');
+  finish();
+  expect(driver.plan(putOf('plain')).code).toBe('kv_bad_request');
+  expect(plan('get', 'record').results[0].rows).toEqual([]);
+  expect(plan('get', 'plain').results[0].rows[0].value).toContain('no record');
+  plan('delete', 'plain');
+  expect(plan('get', 'plain').results[0].rows).toEqual([]);
 });
 
 test('a record that began as a KV row counts as that row', () => {
@@ -146,8 +157,7 @@ test('a record that began as a KV row counts as that row', () => {
   const before = bytes();
   driver.cycle(() => engine.planClusterVersion(6));
   finish();
-  driver.plan(putOf('b'));
-  expect(bytes()).toBe(2 * before);
+  expect(bytes()).toBe(before);
   expect(dump(restoredFrom(driver))).toEqual(dump(engine));
   driver.wait(601);
   finish();

@@ -1,7 +1,9 @@
-// The checks that refuse a whole KV or lock call: the operator's switch and the caller's grants.
+// The checks that refuse a whole KV or lock call: the operator's switch, the caller's grants and the reserved namespace.
 
-import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
+import { isGranted, LOCKS_NAMESPACE, storesValue } from '@queen-ts/protocol';
 import type { KvOp, Refused } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { unadoptedJob } from '../../legacy/job-adoption/index.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import type { KvCaller } from './rows.ts';
 
@@ -39,4 +41,14 @@ export function refuseUngranted(context: KvCaller, op: KvOp): Refused | undefine
 
 function forbidden(what: string): Refused {
   return { kind: 'refused', code: 'forbidden', message: `the token has no grant for ${what}` };
+}
+
+/** Refuses a write to the namespace of jobs, whose rows the leader adopts as jobs. A row that is no record may be deleted. */
+export function refuseReserved({ state, scope }: KvCaller, op: KvOp): Refused | undefined {
+  if (op.ns !== JOBS_NAMESPACE || state.clusterVersion < SINCE_VERSION.jobs) return undefined;
+  // Another part of the same transaction could adopt the row first.
+  const deletesRecord = op.op === 'delete' && unadoptedJob(scope, op.key) !== undefined;
+  if (!storesValue(op) && !deletesRecord) return undefined;
+  const message = `the namespace ${JOBS_NAMESPACE} is reserved: use the routes under /api/v1/jobs for a job, or another namespace for a value`;
+  return { kind: 'refused', code: 'kv_bad_request', message };
 }

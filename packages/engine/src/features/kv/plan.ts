@@ -11,19 +11,16 @@ import type {
   KvRow,
   Refused,
 } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { commitAlone } from '../../messaging/transaction/riders.ts';
 import type { RiderDecision } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { Holder } from '../../state/state-budget.ts';
 import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
-import { decideJobPut, isJobUpdate, refuseJobOp } from '../../legacy/job-kv-view/index.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { namespaceHolder } from '../quotas/holders.ts';
-import { refuseDisabled, refuseUngranted } from './admission.ts';
+import { refuseDisabled, refuseReserved, refuseUngranted } from './admission.ts';
 import { listGrantedPermits } from './granted-permits.ts';
 import { KvRows } from './rows.ts';
 import type { KvCaller, KvReader } from './rows.ts';
@@ -34,8 +31,6 @@ type Lost = NonNullable<KvResult['lost']>;
 /** One decided operation. */
 interface Step {
   readonly growthBytes: number;
-  /** Set when the bytes do not count for its namespace. */
-  readonly holder?: Holder | undefined;
   /** 1 when it creates a row, -1 when it deletes one. */
   readonly growthRows?: number;
   /** Set when its condition fails. {@link run} then has no effect. */
@@ -94,8 +89,8 @@ export function prepareKv(
     kind: 'prepared',
     growthBytes,
     growthParts: () =>
-      steps.map(({ growthBytes: bytes, holder }, i) => ({
-        holder: holder ?? namespaceHolder(context.scope, ops[i]!.ns),
+      steps.map(({ growthBytes: bytes }, i) => ({
+        holder: namespaceHolder(context.scope, ops[i]!.ns),
         bytes,
       })),
     cost: costOf(ops),
@@ -126,9 +121,9 @@ function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undef
   for (const op of ops) {
     const refusal =
       refuseUngranted(context, op) ??
-      refuseJobOp(context, op) ??
+      refuseReserved(context, op) ??
       (op.op === 'list' ? undefined : refuseDisabled(context)) ??
-      (isNewData(context, op) ? refuseSuspended(context) : undefined);
+      (storesValue(op) ? refuseSuspended(context) : undefined);
     if (refusal !== undefined) return refusal;
     if ('value' in op) valueBytes += utf8Size(op.value);
   }
@@ -138,13 +133,9 @@ function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undef
   return { kind: 'refused', code: 'too_large', message };
 }
 
-function isNewData(context: PlanContext, op: KvOp): boolean {
-  return storesValue(op) && !isJobUpdate(context, op);
-}
-
-/** A call with only deletes, checks and updates of jobs is not rate-limited. */
+/** A call with only deletes and checks is not rate-limited. */
 function admitCall(context: PlanContext, ops: readonly KvOp[]): Refused | undefined {
-  if (ops.some((op) => isNewData(context, op))) return admitKvCall(context, 'write');
+  if (ops.some(storesValue)) return admitKvCall(context, 'write');
   return ops.every((op) => 'required' in op) ? undefined : admitKvCall(context, 'read');
 }
 
@@ -159,13 +150,6 @@ function decideWrite(context: PlanContext, rows: KvRows, op: KvConditionalOp): S
   if ('value' in op) {
     const put = rows.pendingPut(key, op.value, rows.expiryIn(op.ttlSeconds));
     const growthBytes = rows.growthOf(put);
-    const putJob =
-      op.ns === JOBS_NAMESPACE ? decideJobPut(context, op, put.expiresUs, growthBytes) : undefined;
-    if (putJob === 'lost') return lose('version');
-    if (putJob !== undefined) {
-      const { holder, bytes } = putJob.growth;
-      return { growthBytes: bytes, holder, growthRows, run: () => resultOf(putJob.run()) };
-    }
     return { growthBytes, growthRows, run: () => resultOf(rows.put(put)) };
   }
   if (op.op === 'incr') {

@@ -1,12 +1,10 @@
 // Reads of KV that need no plan: the namespaces of a tenant, the switches, and sizes for metrics.
 
 import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { measureRows } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { Jobs } from '../jobs/records/state.ts';
 import { budgetBytes } from '../quotas/holders.ts';
 import { Reserve } from '../quotas/reserve.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
@@ -30,23 +28,6 @@ export interface KvNamespaces {
 
 /** Lists the first 10,000 namespaces that the caller's grants cover. */
 export function* readKvNamespaces(view: EngineView): Read<KvNamespaces> {
-  const { tenant, grants } = view.scope;
-  const plain = yield* readPlainNamespaces(view);
-  const jobs = view.state.feature(Jobs).lists.tenants.get(tenant)?.total ?? 0;
-  if (jobs === 0 || !isGranted(grants, JOBS_NAMESPACE)) return plain;
-  const { namespaces } = plain;
-  const keys = jobs + (namespaces.find((it) => it.namespace === JOBS_NAMESPACE)?.keys ?? 0);
-  return {
-    ...plain,
-    namespaces: [
-      ...namespaces.filter((it) => it.namespace < JOBS_NAMESPACE),
-      { namespace: JOBS_NAMESPACE, keys },
-      ...namespaces.filter((it) => it.namespace > JOBS_NAMESPACE),
-    ],
-  };
-}
-
-function* readPlainNamespaces(view: EngineView): Read<KvNamespaces> {
   const { tenant, grants } = view.scope;
   const { table } = view.state.feature(KvState);
   const namespaces: KvNamespaces['namespaces'][number][] = [];

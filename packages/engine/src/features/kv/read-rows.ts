@@ -3,7 +3,6 @@
 import type { KvConditionalOp, KvOp, KvOutcome, Refused } from '@queen-ts/protocol';
 import { refuseNarrowed } from '../../messaging/refuse-narrowed.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { refuseJobOp } from '../../legacy/job-kv-view/index.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
 import { readStep } from './plan.ts';
 import { KvReader } from './rows.ts';
@@ -38,10 +37,7 @@ export function* readKvRows(
   const { state, scope, nowUs } = view;
   let refusal = scope.narrowing && refuseNarrowed(state, { kind: 'kvRead', ops, access: scope });
   for (const op of ops) {
-    refusal ??=
-      refuseUngranted(view, op) ??
-      refuseJobOp(view, op) ??
-      (op.op === 'list' ? undefined : refuseDisabled(view));
+    refusal ??= refuseUngranted(view, op) ?? (op.op === 'list' ? undefined : refuseDisabled(view));
   }
   if (refusal !== undefined) return refusal;
   const rows = new ViewedRows(view);

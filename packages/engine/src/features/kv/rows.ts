@@ -7,14 +7,9 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { KvResult, KvRow, KvScan } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { kvRowOfJob, withJobRows } from '../../legacy/job-kv-view/index.ts';
-import type { Job } from '../jobs/records/record.ts';
-import { Jobs } from '../jobs/records/state.ts';
-import { removeJob } from '../jobs/cancellation/tombstones.ts';
-import { KV_HEADER_BYTES, kvRowOf, KvState, jobIdStart } from './state.ts';
+import { KV_HEADER_BYTES, kvRowOf, KvState } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;
 
@@ -53,21 +48,6 @@ export abstract class KvReader {
   /** Called for a row that was hidden because its time has passed. */
   protected abstract expire(key: Uint8Array): void;
 
-  /** The job that appears as the row under a key. */
-  protected jobOf(key: Uint8Array): Job | undefined {
-    const start = jobIdStart(key);
-    if (start === 0) return undefined;
-    const { state, scope } = this.#caller;
-    return state.feature(Jobs).find(scope.tenant, decodeUtf8(key, start, key.length)!);
-  }
-
-  #counted(row: KvRow): KvRow {
-    const size = row.value?.length ?? 0;
-    this.readBytes += size;
-    this.charge(ROW_COST_BYTES + size);
-    return row;
-  }
-
   /** The key in the table. */
   keyOf(ns: string, key: string): Uint8Array {
     return tableKey(this.#caller.scope.tenant, ns, key);
@@ -77,8 +57,6 @@ export abstract class KvReader {
    * Reads the row under a {@link keyOf} key, unless it has expired. The result's `key` is empty.
    */
   get(key: Uint8Array): KvRow | undefined {
-    const job = this.jobOf(key);
-    if (job !== undefined) return this.#counted(kvRowOfJob(this.#caller.state, job, ''));
     const row = this.#kv.table.get(key);
     this.charge(ROW_COST_BYTES + (row?.value.length ?? 0));
     if (row === undefined) return undefined;
@@ -125,12 +103,7 @@ export abstract class KvReader {
     // Removing the newest expired row commits this entry's time, which keeps the older ones expired
     // too.
     if (newestExpired !== undefined) this.expire(newestExpired.key.slice());
-    const page = { lost: undefined, rows, truncatedAfter };
-    if (ns !== JOBS_NAMESPACE) return page;
-    const merged = withJobRows(this.#caller, scan, page, readBytesMax - readBefore);
-    this.readBytes = readBefore;
-    for (const row of merged.rows) this.#counted(row);
-    return merged;
+    return { lost: undefined, rows, truncatedAfter };
   }
 }
 
@@ -182,9 +155,7 @@ export class KvRows extends KvReader {
   }
 
   delete(key: Uint8Array): void {
-    const job = this.jobOf(key);
-    if (job === undefined) this.#context.emit({ kind: 'kvDelete', key });
-    else removeJob(this.#context, job);
+    this.#context.emit({ kind: 'kvDelete', key });
   }
 
   /** Removes a row whose time has passed. */

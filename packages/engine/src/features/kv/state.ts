@@ -100,7 +100,7 @@ export class KvState {
 }
 
 /** Where the id begins in a key of the namespace of jobs; 0 in any other key. */
-export function jobIdStart(key: Uint8Array): number {
+function jobIdStart(key: Uint8Array): number {
   const at = key[0] === 0 ? 0 : key.indexOf(0);
   return equalBytes(key, at, JOBS_PART, 0, JOBS_PART.length) ? at + JOBS_PART.length : 0;
 }

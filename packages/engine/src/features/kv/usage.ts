@@ -5,7 +5,7 @@ import type { State } from '../../state/state.ts';
 import { Jobs } from '../jobs/records/state.ts';
 import { KvState } from './state.ts';
 
-/** The records of jobs count too, because they are rows of `queen-jobs`, and so do pools with their overrides. */
+/** The records of jobs count too, and so do pools with their overrides. */
 export function kvUsageOf(state: State, tenant: string): { count: number; bytes: number } {
   const [kv, jobs] = [state.feature(KvState), state.feature(Jobs)];
   const pools = state.feature(PoolDefinitions);

@@ -1,5 +1,4 @@
-// Makes jobs of the records that release 0.4.0 writes as KV rows: at once for a new row, and in the background for
-// those from before the upgrade.
+// Makes jobs of the records that release 0.4.0 wrote as KV rows, in the background or when a request names one.
 
 import { utf8Size } from '@queen-ts/base';
 import { KV_LIMITS, readInstant } from '@queen-ts/protocol';
@@ -58,7 +57,7 @@ export function unadoptedJob(
 }
 
 /** The job that a KV row describes, with the serial 0 and no place. */
-export function jobOfValue(
+function jobOfValue(
   state: State,
   tenant: string,
   { key: id, value: json, version, updatedUs }: KvRow,
@@ -85,7 +84,7 @@ export function jobOfValue(
 }
 
 /** What a record would take as a plain KV row. */
-export function rowBytesOf({ tenant, id }: Job, json: string): number {
+function rowBytesOf({ tenant, id }: Job, json: string): number {
   return (
     ROW_OVERHEAD_BYTES +
     tableKey(tenant, JOBS_NAMESPACE, id).length +
@@ -131,7 +130,7 @@ export function adoptRow(context: PlanContext, tenant: string, id: string): Job 
 }
 
 /** Stores the result of {@link jobOfValue} in place of its row, with what has become of its message. */
-export function adoptJob(context: PlanContext, described: Job, expiresUs = Infinity): Job {
+function adoptJob(context: PlanContext, described: Job, expiresUs = Infinity): Job {
   const { state } = context;
   const jobs = state.feature(Jobs);
   const key = tableKey(described.tenant, JOBS_NAMESPACE, described.id);

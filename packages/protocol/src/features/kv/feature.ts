@@ -114,10 +114,7 @@ const OUTCOME = {
 };
 
 /** A row in a result. */
-export type KvRow = ReturnType<typeof ROW.load> & {
-  /** Set for the record of a job. Its value is never remembered, because it may be encrypted or erased. */
-  readonly isPrivate?: true;
-};
+export type KvRow = ReturnType<typeof ROW.load>;
 /** The result of one operation. */
 export type KvResult = ReturnType<typeof RESULT.load>;
 /** The required operation that lost. */
@@ -136,7 +133,6 @@ const KV_OUTCOME: StoredRecord<KvOutcome> = {
   store(outcome) {
     let lengthLeft = REMEMBERED_VALUE.lengthSum;
     const trimmed = (row: KvRow): KvRow => {
-      if (row.isPrivate) return { ...row, value: undefined };
       const length = row.value?.length ?? 0;
       if (length <= REMEMBERED_VALUE.length) return row;
       lengthLeft -= length;

@@ -16,7 +16,6 @@ import type { Exchange } from '../../http/exchange.ts';
 import { objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
 import { queryInstant, queryLimit } from '../../http/request/query-parameters.ts';
 import { messageSource } from '../messages/messages.ts';
-import { placeholderOfJob } from './job-probe.ts';
 
 /** Rows of one response. */
 export const FOUND_LIMITS = { limitDefault: 100, limitMax: 1000 } as const;
@@ -29,8 +28,6 @@ const PARTITION_NUMBER_MAX = 2 ** 48 - 1;
 export async function findMessagesStep(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const search = readSearch(edge, query);
-  const placeholder = await placeholderOfJob(edge, query, search);
-  if (placeholder) return json({ messages: [placeholder], scanned: 0, skipped: 0, next: null });
   const outgoing = exchange.env?.outgoing;
   const client = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const found = await readState(edge, (view) => whilePresent(client, findMessages(view, search)));

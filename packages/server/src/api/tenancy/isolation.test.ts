@@ -111,8 +111,8 @@ describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
         await node.send({ tenant }, ['DELETE', `/resources/queues/${queue}`]);
       }
       await node.send({ tenant }, ['DELETE', '/ephemeral/queue/chat']);
-      for (const { id } of JSON.parse((await node.send({ tenant }, ['GET', '/jobs'])).text).jobs)
-        await node.send({ tenant }, ['DELETE', `/kv/queen-jobs/${id}`]);
+      for (const { queue } of JSON.parse((await node.send({ tenant }, ['GET', '/jobs'])).text).jobs)
+        await node.send({ tenant }, ['DELETE', `/jobs?queue=${queue}`]);
       const timers = JSON.parse((await node.send({ tenant }, ['GET', '/timers/orders'])).text);
       for (const { timerKey } of timers.rows)
         await node.send({ tenant }, ['DELETE', `/timers/orders/${timerKey}`]);

@@ -2,8 +2,8 @@
 // result or error of an encrypted job. The node that asks may be behind, so what it does not know counts as encrypted.
 
 import { DEFAULT_TENANT, RECEIPT } from '@queen-ts/protocol';
-import type { AckCommand, Command, KvOp, SettleCommand } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { AckCommand, Command, SettleCommand } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { Routes } from '../../../state/routing/routes.ts';
 import type { RouteCipher } from '../../../state/routing/routes.ts';
 import type { State } from '../../../state/state.ts';
@@ -29,8 +29,6 @@ function isSecret(state: State, tenant: string, command: Command): boolean {
     return command.action !== 'cancel' && (isSecretId(state, tenant, command.id) ?? true);
   if (command.kind === 'jobs')
     return command.step !== undefined && (isSecretId(state, tenant, command.step.id) ?? true);
-  if (command.kind === 'kv' || command.kind === 'kvRead')
-    return command.ops.some((op) => isSecretOp(state, tenant, op));
   if (command.kind !== 'transaction') return false;
   const { acks, settles = [], riders = [] } = command;
   return [...acks, ...settles, ...riders].some((it) => isSecret(state, tenant, it as Command));
@@ -58,13 +56,6 @@ export function partitionOfItem(command: AckCommand | SettleCommand, item: numbe
   return command.kind === 'ack'
     ? command.partitions[item]!
     : command.receipts[item * RECEIPT.WIDTH + RECEIPT.PARTITION]!;
-}
-
-function isSecretOp(state: State, tenant: string, op: KvOp): boolean {
-  if (op.ns !== JOBS_NAMESPACE) return false;
-  const hasAny = state.feature(Jobs).sealedCount > 0;
-  if ('prefix' in op) return hasAny;
-  return ('keys' in op ? op.keys : [op.key]).some((id) => isSecretId(state, tenant, id) ?? hasAny);
 }
 
 function isSecretId(state: State, tenant: string, id: string): boolean | undefined {

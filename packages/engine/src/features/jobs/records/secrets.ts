@@ -81,7 +81,7 @@ export function plainError(text: string): Uint8Array {
 }
 
 /** The JSON of a secret. Throws `encryption_key_mismatch`. */
-export function openSecret(job: Job, name: Secret, opener: PayloadOpener): string | undefined {
+function openSecret(job: Job, name: Secret, opener: PayloadOpener): string | undefined {
   const plain = openSecretBytes(job, name, opener);
   return plain && decodeUtf8(plain, 0, plain.length);
 }

@@ -40,7 +40,6 @@ import {
   encodeJob,
   hasFlag,
   hasMessageRow,
-  hasSealedData,
   isCancelledJob,
   isOpenState,
   isPending,
@@ -72,8 +71,6 @@ export class Jobs {
   readonly provisional = new Map<number, number>();
   /** How many rows of both tables have an address in the log. */
   loggedCount = 0;
-  /** How many jobs have a sealed message or sealed data. */
-  sealedCount = 0;
   /** What workers have added to open jobs whatever the budget: `RETRY_DELAY` rows, and {@link reportedBytes}. */
   unrefusedBytes = 0;
   /** The number of `CANCELLATION` rows. */
@@ -309,7 +306,6 @@ export class Jobs {
     );
     this.places.update(old, job);
     this.unrefusedBytes += reportedBytes(job) - reportedBytes(old);
-    this.sealedCount += Number(isSealed(job)) - Number(isSealed(old));
     const oldBytes = old ? loggedBytes(old) : 0;
     const charged = rowBytes === undefined ? tenant : undefined;
     this.#countLogged(charged, oldBytes, -1);
@@ -343,10 +339,6 @@ export class Jobs {
 
 function cancelledPlaces(job: Job | undefined): readonly JobPlace[] {
   return job !== undefined && isCancelledJob(job) ? job.places : NO_PLACES;
-}
-
-function isSealed(job: Job | undefined): boolean {
-  return job !== undefined && (hasFlag(job, JOB_FLAG.SEALED) || hasSealedData(job));
 }
 
 function sizeOf({ key, value }: Row): number {

@@ -40,7 +40,7 @@ export const RESULT_GRACE_US = 2_000_000;
 const REVIEW_US = 5_000_000;
 
 /** The flags of a job that lacks its result. */
-export const WITHOUT_RESULT = JOB_FLAG.BARE | JOB_FLAG.RESULT_DUE;
+const WITHOUT_RESULT = JOB_FLAG.BARE | JOB_FLAG.RESULT_DUE;
 
 /** The delivery that an ack has settled, and until when a result may follow without notice. */
 export interface Acked {

@@ -1,10 +1,10 @@
 // Decides which jobs of a submit can be stored, before the first effect.
 
 import { utf8Size } from '@queen-ts/base';
-import type { Command, Refused, TransactionCommand } from '@queen-ts/protocol';
+import type { Refused, TransactionCommand } from '@queen-ts/protocol';
 import { SEALING, shown } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
-import { JOBS_NAMESPACE, mintedJobId } from '@queen-ts/protocol/internal';
+import { mintedJobId } from '@queen-ts/protocol/internal';
 import { refusePaused } from '../../../messaging/push/paused.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { encryptionRequired, missingKey } from '../../../messaging/push/sealing.ts';
@@ -103,15 +103,6 @@ function mayBeHeld({ delayUs, dependsOn, followUp }: JobItem): boolean {
   return delayUs + dependsOn.length > 0 || followUp === true;
 }
 
-/** The ids of the jobs whose records a transaction deletes through KV. */
-function deletedIdsOf(transaction: TransactionCommand | undefined): Set<string> {
-  const riders = (transaction?.riders ?? []) as readonly Command[];
-  const ops = riders.flatMap((it) => (it.kind === 'kv' ? it.ops : []));
-  return new Set(
-    ops.flatMap((it) => (it.op === 'delete' && it.ns === JOBS_NAMESPACE ? it.key : [])),
-  );
-}
-
 /** Sums up what the items need. */
 class Admission {
   growthBytes = 0;
@@ -131,7 +122,6 @@ class Admission {
   readonly #transaction: TransactionCommand | undefined;
   /** The transaction ids of jobs that the transaction's push has too. */
   readonly #pushedIds: ReadonlySet<string>;
-  readonly #deletedIds: ReadonlySet<string>;
   readonly #newQueues = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #context: PlanContext;
@@ -150,7 +140,6 @@ class Admission {
     this.isAtomic = (transaction ?? step) !== undefined;
     this.#transaction = transaction;
     this.#pushedIds = jobIdsOfPush(transaction?.push);
-    this.#deletedIds = deletedIdsOf(transaction);
     this.#context = context;
     this.#subBytes = utf8Size(producerSub ?? '');
   }
@@ -163,10 +152,6 @@ class Admission {
     const repeated = isTaken ? plannedJob(this.#context, id) : jobOfAlias(scope, item);
     if (isTaken && (repeated === undefined || !this.submitter.repeats(repeated, item)))
       return { code: 'bad_request', message: `the id ${shown(id)} is taken: choose another` };
-    if (repeated !== undefined && this.#deletedIds.has(repeated.id)) {
-      const message = `it repeats job ${shown(repeated.id)}, whose record this transaction deletes: delete that first`;
-      return { code: 'bad_request', message };
-    }
     const job = repeated ?? this.#lastingJobOfKey(item);
     if (job !== undefined) {
       this.found.set(position, { job, isByKey: job !== repeated });
