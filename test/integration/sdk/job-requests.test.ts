@@ -125,27 +125,6 @@ test('short jobs of one partition share one ack, and their worker makes no other
   expect([count('/jobs'), count('/ack')]).toEqual([0, 1]);
 });
 
-test('while the cluster lists no jobs, a job neither starts nor uses up its retries', async () => {
-  const parts = await scene(0, { retryLimit: 0 });
-  const job = await parts.queue().submit(1);
-  let [calls, isOld] = [0, true];
-  const client = intercepted(parts, (path, forward) =>
-    isOld && path.endsWith('/capabilities') ? Response.json({ capabilities: [] }) : forward(),
-  );
-  void client
-    .queue('q')
-    .group('g')
-    .each()
-    .consume(() => (calls += 1));
-  await parts.clock.advance(5000);
-  expect([calls, parts.errors[0]]).toEqual([0, expect.stringContaining('cluster version 6')]);
-  const submit = client.queue('other').submit(2);
-  await parts.clock.advance(10);
-  isOld = false;
-  await parts.clock.advance(5000);
-  expect([await job.result(), (await submit).created]).toEqual([1, true]);
-});
-
 test('waits share a few long polls, which rest until a job ends and do not hold up close()', async () => {
   const parts = await scene();
   let [sent, open, most] = [0, 0, 0];

@@ -1,7 +1,7 @@
 // The progress and results of jobs, with automatic acks and with a handler's own.
 
 import { describe, expect, test } from 'vitest';
-import { endOf, start, times, withoutMarks } from './job-scene.ts';
+import { endOf, start, times } from './job-scene.ts';
 import { start as overHttp } from '../jobs/over-http.ts';
 import { intercepted, scene } from './on-test-broker.ts';
 
@@ -109,23 +109,18 @@ test.each(['ordered', 'pop'] as const)(
   },
 );
 
-test('before cluster version 7, a result that cannot be stored fails its job without a retry', async () => {
+test('a result that is not JSON fails its job without a retry', async () => {
   const parts = await scene();
-  const { clock, letters } = parts;
-  const client = withoutMarks(parts);
-  const queue = () => client.queue<number>('q').group('g');
+  const { clock, letters, queue } = parts;
   const jobs = await Promise.all(times(3, (n) => queue().submit(n)));
   const results = ['€'.repeat(20_000), 1n, 'x'.repeat(57_000)];
   void queue()
     .each()
     .consume(({ data }) => results[data]);
   await clock.advance(1000);
-  await expect(jobs[0]!.result()).rejects.toThrow('at most 57344 bytes');
   await expect(jobs[1]!.result()).rejects.toThrow('BigInt');
   expect(await jobs[2]!.result()).toBe(results[2]);
-  expect(await letters()).toMatchObject([{ retryCount: 0 }, { retryCount: 0 }]);
-  const message = { transactionId: 'queen-job:a', partitionId: '1' };
-  await expect(client.ack(message, true, { result: results[0] })).rejects.toThrow('57344');
+  expect(await letters()).toMatchObject([{ retryCount: 0 }]);
 });
 
 test('a worker that does its own acks stores results and skips cancelled jobs', async () => {
@@ -187,13 +182,4 @@ test("a handler's own ack does not overtake the result of the job before", async
     });
   await parts.clock.advance(1000);
   expect(await results).toEqual([0, 1]);
-});
-
-test('before cluster version 7, a forced cancellation and a removal are refused', async () => {
-  const parts = await scene();
-  const client = withoutMarks(parts);
-  const job = await client.queue('q').submit(1);
-  await expect(job.cancel({ force: true })).rejects.toMatchObject({ code: 'not_supported' });
-  await expect(client.removeJobs({ queue: 'q' })).rejects.toMatchObject({ code: 'not_supported' });
-  expect(await job.status()).toMatchObject({ state: 'waiting' });
 });

@@ -21,18 +21,6 @@ export function counted(parts) {
   return { client, count: (part: string) => paths.filter((path) => path.includes(part)).length };
 }
 
-/** A client whose broker seems to be at cluster version 6. */
-export function withoutMarks(parts) {
-  return intercepted(parts, async (_, forward) => {
-    const response = await forward();
-    if (response.status === 204) return response;
-    // The same length keeps frames readable.
-    const text = Buffer.from(await response.arrayBuffer()).toString('latin1');
-    const older = text.replaceAll(/"(?:compactJobs|jobId|jobRuns)"/g, (it) => it.toUpperCase());
-    return new Response(Buffer.from(older, 'latin1'), response);
-  });
-}
-
 /** A scene whose group is in this mode. */
 export async function start(mode: 'ordered' | 'pop', config = {}) {
   const parts = await scene(0, config);

@@ -1,7 +1,7 @@
 // Messages whose producer has given them the transaction id of a job.
 
 import { describe, expect, test } from 'vitest';
-import { counted, endOf, start, withoutMarks } from './job-scene.ts';
+import { counted, endOf, start } from './job-scene.ts';
 
 const forged = (id: string, options = {}) => ({
   transactionId: `queen-job:${id}`,
@@ -120,24 +120,6 @@ describe.each(['ordered', 'pop'] as const)('in %s mode, a forged message', (mode
     await clock.advance(3000);
     expect([await endOf(second), errors]).toEqual([[[[[]]]], []]);
   });
-});
-
-test('before cluster version 7, the record decides which message is the job', async () => {
-  const parts = await start('ordered');
-  await parts.queue().send(666, forged('real'));
-  const body = JSON.stringify({
-    jobs: [{ id: 'real', queue: 'q', partition: 'alice', payload: 1 }],
-  });
-  await parts.broker.fetch('/api/v1/jobs', { method: 'POST', body });
-  const client = withoutMarks(parts);
-  void client
-    .queue('q')
-    .group('g')
-    .each()
-    .consume(({ data }) => data)
-    .onSuccess((message) => client.ack(message));
-  await parts.clock.advance(3000);
-  expect([await endOf(parts.queen.job('real')), await parts.pending()]).toEqual([1, 0]);
 });
 
 test('a later group gets the results of dependencies, and a link to the job runs without them', async () => {

@@ -66,8 +66,6 @@ interface AckEntry extends BatchEntry<AckResult>, AckCallbacks {
 export class Acks {
   readonly #connection: Connection;
   readonly #batchers = new Map<string | undefined, Batcher<AckResult, AckEntry>>();
-  /** Set while an ack of {@link send} is not queued yet. Later ones wait for it. */
-  #turn: Promise<void> | undefined;
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -98,34 +96,19 @@ export class Acks {
     (this.#batchers.get(key) ?? this.#createBatcher(key, group)).add(entry);
   }
 
-  /** Acks `items` together, once they are `prepared`, and resolves with their results. */
-  send(
-    group: string | undefined,
-    items: readonly AckItem[],
-    prepared?: Promise<void>,
-  ): Promise<AckResult[]> {
-    return new Promise((resolve, reject) => {
-      const add = (): void =>
-        this.add(group, items, {
-          resolve: (all, from) =>
-            resolve(all.slice(from, from + items.length).map((it, index) => ({ ...it, index }))),
-          reject,
-        });
-      if ((prepared ?? this.#turn) === undefined) return add();
-      const turn = Promise.allSettled([this.#turn, prepared])
-        .then(() => prepared)
-        .then(add)
-        .catch(reject)
-        .finally(() => {
-          if (this.#turn === turn) this.#turn = undefined;
-        });
-      if (!ISOLATES_REQUESTS) this.#turn = turn;
-    });
+  /** Acks `items` together, and resolves with their results. */
+  send(group: string | undefined, items: readonly AckItem[]): Promise<AckResult[]> {
+    return new Promise((resolve, reject) =>
+      this.add(group, items, {
+        resolve: (all, from) =>
+          resolve(all.slice(from, from + items.length).map((it, index) => ({ ...it, index }))),
+        reject,
+      }),
+    );
   }
 
   /** Resolves when every ack so far has its result. */
   async drain(): Promise<void> {
-    if (this.#turn !== undefined) await this.#turn;
     for (const batcher of this.#batchers.values()) await batcher.drain();
   }
 

@@ -7,14 +7,11 @@ import { invalidArgument, messageOf } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { Jobs } from '../features/jobs/jobs.ts';
 import { isJobMessage, markFinal, runningJobs } from '../features/jobs/own-acks.ts';
-import { isLongResult, requireLongResults } from '../features/jobs/values.ts';
-import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 import { clientClosed } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { bound, knownKeys, wholeNumber, durationMs } from '../input/arguments.ts';
 import { inMicrotask, SYSTEM_TIMERS } from '../platform/time.ts';
 import { ACK_OPTIONS, ackItem, Acks, groupName } from './acks.ts';
-import type { AckItem } from './acks.ts';
 import { Claims } from './claims.ts';
 import type { Claim } from './claims.ts';
 import type { Listeners } from './events.ts';
@@ -153,21 +150,13 @@ export class Consumers {
     if (groups.size > 1) {
       throw invalidArgument('the messages belong to several consumer groups: ack each group alone');
     }
-    const ofJobs = items.filter((_, i) => isJobMessage(targets[i]!));
-    const send = (): Promise<AckResult[]> =>
-      this.acks.send([...groups][0], items, this.#prepareAcks(ofJobs, options));
+    // Runs after `settle()` has announced the results of running jobs.
+    const send = (): Promise<AckResult[]> => {
+      markFinal(items.filter((_, i) => isJobMessage(targets[i]!)));
+      return this.acks.send([...groups][0], items);
+    };
     const claims = runningJobs.get(targets[0]!) ?? this.claims;
     return claims.settle(items, send, (results, i) => results[i]!.success);
-  }
-
-  #prepareAcks(ofJobs: readonly AckItem[], { result }: AckOptions): Promise<void> | undefined {
-    if (isLongResult(ofJobs[0]?.jobMembers)) return requireLongResults(this.connection.http);
-    if (result !== undefined)
-      return this.jobRoutes.isSupported ? undefined : this.jobRoutes.checkSupport();
-    // In workerd no request may wait for another, so later acks could overtake these.
-    return ofJobs.length === 0 || ISOLATES_REQUESTS
-      ? undefined
-      : markFinal(this.connection.http, ofJobs);
   }
 
   /** Extends a lease or the window of a receipt. */

@@ -301,7 +301,6 @@ export class Job implements ClaimHolder, ContextOwner {
   #attempt(attempt: Attempt, input: Message | Message[]): Promise<unknown> {
     const context = this.#context;
     this.#cancellations ??= {
-      arrivedAtMs: this.#times.arrivedAtMs,
       knownAtMs: this.#times.arrivedAtMs,
       knownTo: Infinity,
       ids: undefined,

@@ -71,7 +71,7 @@ export class MessageAcks {
     const startMs = timers.now();
     const onStored = jobMembers === undefined ? undefined : claim.beginStoring();
     holder.openAck();
-    let isFinal = false;
+    const isFinal = status === 'completed' && !jobMembers && messages[0]?.receipt !== undefined;
     const send = (): void => {
       // The broker gives the first error of a partition to those that have none.
       const items = messages.map((message, i) =>
@@ -102,17 +102,7 @@ export class MessageAcks {
         },
       });
     };
-    // Acks by receipt have no order, so they can wait for the list of capabilities.
-    const isBare = status === 'completed' && !jobMembers && messages[0]?.receipt !== undefined;
-    if (isBare && messages.some(isJobMessage)) {
-      void host.connection.http.capabilities
-        .isListed('jobs')
-        .then((isKept) => {
-          isFinal = isKept;
-          return claim.renewing;
-        })
-        .then(send);
-    } else if (claim.renewing === undefined) send();
+    if (claim.renewing === undefined) send();
     else void claim.renewing.then(send);
   }
 

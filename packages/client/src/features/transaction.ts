@@ -138,7 +138,6 @@ export class Transaction {
   #jobClaims: Claims | undefined;
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
-  #hasFollowUp = false;
   readonly #riders = new Map<RiderName | 'jobs', string[]>();
   readonly #validations: (() => Promise<void> | undefined)[] = [];
   readonly #guarded: Tenure[] = [];
@@ -198,7 +197,6 @@ export class Transaction {
       submit: (data, { group, ...rest } = {}) => {
         const payload = encodePayload(data);
         const context = this.#parts.connection.telemetry?.activeHeaders();
-        this.#hasFollowUp ||= rest.followUp === true;
         this.#addText('jobs', encodeJob({ queue, partition, group }, payload, rest, context));
         if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, [payload]));
         return this;
@@ -326,11 +324,7 @@ export class Transaction {
     } catch (error) {
       throw toQueenError(error, 'invalid_payload');
     }
-    if (this.#riders.has('jobs') || this.#acks.some((item) => item.jobMembers !== undefined))
-      await this.#parts.consumers.jobRoutes.checkSupport();
-    if (this.#hasFollowUp) await this.#parts.consumers.jobRoutes.require('pipelines', 'followUp');
-    if (this.#jobAcks.length > 0)
-      await markFinal(this.#parts.connection.http, this.#jobAcks.splice(0));
+    markFinal(this.#jobAcks.splice(0));
     for (let resends = 0; ; resends += 1) {
       const guards = (this.#guardsInDoubt ??= this.#guarded.map(({ permit }) => permit.guard));
       const body = await this.#send(guards);

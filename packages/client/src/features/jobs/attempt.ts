@@ -12,13 +12,12 @@ import { leaseLost } from '../../consume/watch.ts';
 import { messageOf, QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
-import { isRecordOf } from '../../legacy/job-record-check/index.ts';
 import type { Jobs } from './jobs.ts';
-import { NO_RESULT, namedJobOf, runningJobs } from './own-acks.ts';
+import { NO_RESULT, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
 import { StepEnd } from './step.ts';
-import { isLongResult, memberOf, refusedResult, requireLongResults } from './values.ts';
+import { isLongResult, memberOf, refusedResult } from './values.ts';
 import { JOBS_MAX } from './waits.ts';
 
 /** Producers cannot write headers with this prefix. A link copies the first, and adds the second. */
@@ -66,8 +65,6 @@ export interface AttemptHost extends AckHost {
 
 /** What the attempts at the jobs of one claim know about cancellations, and since when. */
 export interface Cancellations {
-  /** When the pop arrived. */
-  readonly arrivedAtMs: number;
   knownAtMs: number;
   /** The position in the claim up to which they are known. */
   knownTo: number;
@@ -93,8 +90,6 @@ export class Attempt {
   #cancelTick: (() => void) | undefined;
   #endWait: (() => void) | undefined;
   #endInterrupt: (() => void) | undefined;
-  #check: Promise<boolean> | undefined;
-  #arrivedAtMs = 0;
   #stepEnd: StepEnd | undefined;
 
   constructor(host: AttemptHost, id: string, span: Span, context: Context) {
@@ -108,7 +103,6 @@ export class Attempt {
 
   /** Settles like `call`, unless the job is cancelled, or the broker cannot give or take what it needs. */
   async run(call: () => unknown, known: Cancellations): Promise<unknown> {
-    this.#arrivedAtMs = known.arrivedAtMs;
     try {
       if (!this.#isReady(known)) await this.#prepare(known);
     } catch (error) {
@@ -158,7 +152,6 @@ export class Attempt {
   /** Whether the handler can start without a request. */
   #isReady(known: Cancellations): boolean {
     return (
-      this.#host.jobRoutes.isSupported &&
       known.ids?.has(this.#id) !== true &&
       this.#message.headers?.[DEPENDENCIES_HEADER] === undefined &&
       this.#message.jobStep === undefined &&
@@ -173,29 +166,23 @@ export class Attempt {
   async #prepare(known: Cancellations): Promise<void> {
     const { jobRoutes, connection } = this.#host;
     const { from } = this.#span;
-    if (!jobRoutes.isSupported) await jobRoutes.checkSupport();
-    const hasMarks = await jobRoutes.hasMarks(known.arrivedAtMs);
-    const isPlain = hasMarks && this.#message.jobId === undefined;
+    const isPlain = !this.#isJob;
     if (!isPlain && !this.#isFresh(known)) {
-      const ids = this.#claim.messages
-        .slice(from, from + JOBS_MAX)
-        .flatMap((it) => (hasMarks ? it.jobId : namedJobOf(it)) ?? []);
+      const ids = this.#claim.messages.slice(from, from + JOBS_MAX).flatMap((it) => it.jobId ?? []);
       const statuses = await Promise.all(ids.map((id) => jobRoutes.read(id)));
       known.ids = new Set(ids.filter((_, i) => statuses[i]?.state === 'cancelled'));
       known.knownAtMs = connection.http.now();
       known.knownTo = from + JOBS_MAX;
     }
-    this.#isCancelled = known.ids?.has(this.#id) === true && (await this.#isJob());
+    this.#isCancelled = known.ids?.has(this.#id) === true && !isPlain;
     const { headers, jobStep } = this.#message;
-    if (!this.#isCancelled && jobStep !== undefined) return this.#loadResults(false, true);
+    if (!this.#isCancelled && jobStep !== undefined) return this.#loadResults();
     if (this.#isCancelled || headers?.[DEPENDENCIES_HEADER] === undefined) return;
     // Once another group has ended the job, its message has no mark. Only the broker can have written these headers.
-    if (isPlain ? headers[LINK_HEADER] === undefined : await this.#isJob())
-      await this.#loadResults(isPlain, hasMarks);
+    if (!isPlain || headers[LINK_HEADER] === undefined) await this.#loadResults();
   }
 
-  /** A broker that marks jobs also has pages of results. */
-  async #loadResults(isPlain: boolean, hasPages: boolean): Promise<void> {
+  async #loadResults(): Promise<void> {
     const { jobRoutes } = this.#host;
     try {
       const path = api`/jobs/${this.#id}/results`;
@@ -204,9 +191,7 @@ export class Attempt {
       const results: unknown[] = [];
       const errors: Context['errors'][number][] = [];
       for (let next: number | undefined = 0; next !== undefined;) {
-        const page: ResultPage = await jobRoutes.send(
-          hasPages ? `${path}?from=${next}${step}` : path,
-        );
+        const page: ResultPage = await jobRoutes.send(`${path}?from=${next}${step}`);
         results.push(...page.results);
         errors.push(...(page.errors ?? []));
         this.#context.state = page.stepState;
@@ -216,27 +201,15 @@ export class Attempt {
     } catch (error) {
       // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
       const isGone = (error as QueenError).code === 'job_not_found';
-      if (!isGone || (!isPlain && isOpen((await jobRoutes.read(this.#id))?.state))) throw error;
+      if (!isGone || (this.#isJob && isOpen((await jobRoutes.read(this.#id))?.state))) throw error;
       // A later step must not run as the first one.
       this.#isCancelled = this.#message.jobStep !== undefined;
     }
   }
 
-  /** Whether the message is the job that it names. Every request that names the job asks this first. */
-  #isJob(): Promise<boolean> {
-    return (this.#check ??= this.#checkRecord().catch((error: unknown) => {
-      this.#check = undefined;
-      throw error;
-    }));
-  }
-
-  async #checkRecord(): Promise<boolean> {
-    const { jobRoutes, settings } = this.#host;
-    if (this.#message.jobId !== undefined) return true;
-    if (await jobRoutes.hasMarks(this.#arrivedAtMs)) return false;
-    const held = { claim: this.#claim, message: this.#message, queue: settings.queue };
-    const isJob = isRecordOf(await jobRoutes.read(this.#id), held);
-    return isJob ?? (await this.#report('progress', '')) !== undefined;
+  /** Whether the message is the job that it names. Any producer can write a job's transaction id. */
+  get #isJob(): boolean {
+    return this.#message.jobId !== undefined;
   }
 
   /** Resolves with the job's state, or with undefined if the claim does not hold the job. */
@@ -269,10 +242,7 @@ export class Attempt {
 
   /** Never rejects: the next tick tries again. */
   async #tick(): Promise<void> {
-    const isJob = await this.#isJob().catch((error: unknown) =>
-      this.#log('warn', 'a running job was not read', error),
-    );
-    if (isJob !== true || this.#claim.runningJob !== this.#message) return;
+    if (!this.#isJob || this.#claim.runningJob !== this.#message) return;
     this.#endWait ??= this.#host.jobRoutes.wait(this.#id, {
       resolve: ({ state }) => {
         this.#isCancelled = state === 'cancelled';
@@ -295,7 +265,7 @@ export class Attempt {
     if (!isDue || this.#isCancelled) return;
     this.#sentAtMs = nowMs;
     try {
-      if (!(await this.#isJob())) return;
+      if (!this.#isJob) return;
       await this.#report('progress', progress);
       this.#sentProgress = progress;
     } catch (error) {
@@ -314,7 +284,7 @@ export class Attempt {
     await this.#sending;
     await this.#sendProgress();
     try {
-      if (!(await this.#isJob())) return;
+      if (!this.#isJob) return;
       this.#isCancelled ||= (await this.#host.jobRoutes.read(this.#id))?.state === 'cancelled';
     } catch (error) {
       this.#log('warn', 'a job that failed was not read', error);
@@ -335,15 +305,14 @@ export class Attempt {
       members += member;
     } catch (cause) {
       // Another attempt would repeat the work, and return the same.
-      if (await this.#isJob().catch(() => true))
-        throw new NonRetryableError("the job's result cannot be stored", { cause });
+      if (this.#isJob) throw new NonRetryableError("the job's result cannot be stored", { cause });
     }
     const { autoAck = true, onSuccess, onError } = this.#host.settings;
     // A long result has a request of its own, so that its refusal comes before the acks of the jobs behind it.
     if (autoAck && (onSuccess ?? onError) === undefined && !isAcked && !isLong)
       this.jobMembers = members || NO_RESULT;
     else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
-    else await this.#storeApart(members, isLong);
+    else await this.#storeApart(members);
   }
 
   /** Stores the children in place of the ack. The broker takes a repeat under the same lease for the same step. */
@@ -359,8 +328,7 @@ export class Attempt {
     const shouldRetry = (): boolean =>
       !this.#host.isStopping && mayStillAck(claim, connection.http.now() - startMs);
     const store = async (): Promise<JobState | undefined> => {
-      await jobRoutes.require('pipelines', 'waitFor()');
-      if (!(await this.#isJob())) refuseStep();
+      if (!this.#isJob) refuseStep();
       return this.#report('children', this.#progress + result.members);
     };
     // The step ends the lease, so the acks of earlier messages go first.
@@ -387,15 +355,14 @@ export class Attempt {
     throw GIVE_BACK;
   }
 
-  async #storeApart(members: string, isLong = false): Promise<void> {
+  async #storeApart(members: string): Promise<void> {
     const { http } = this.#host.connection;
     const startMs = http.now();
     const shouldRetry = (): boolean =>
       !this.#host.isStopping && (this.#isAcked || mayStillAck(this.#claim, http.now() - startMs));
     // True if the job has no use for the result.
     const store = async (): Promise<JobState | true | undefined> => {
-      if (!(await this.#isJob())) return true;
-      if (isLong) await requireLongResults(http);
+      if (!this.#isJob) return true;
       return this.#report('complete', members);
     };
     let state: JobState | true | undefined;

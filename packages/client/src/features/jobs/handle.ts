@@ -84,7 +84,6 @@ export class JobHandle<Result = unknown> {
     const { force = false } = options;
     if (typeof force !== 'boolean') throw invalidArgument('force must be true or false');
     const { jobRoutes } = this.#parts.consumers;
-    if (force) await jobRoutes.require('compactJobs', 'a forced cancellation');
     const path = api`/jobs/${this.id}/cancel` + (force ? '?force=true' : '');
     const { job } = await jobRoutes.send<{ job: JobStatus }>(path, WRITE);
     return job.state === 'cancelled';
@@ -100,7 +99,6 @@ export class JobHandle<Result = unknown> {
     const { dependents = false } = options;
     if (typeof dependents !== 'boolean') throw invalidArgument('dependents must be true or false');
     const { jobRoutes } = this.#parts.consumers;
-    if (dependents) await jobRoutes.require('pipelines', 'a retry with dependents');
     const path = api`/jobs/${this.id}/retry` + (dependents ? '?dependents=true' : '');
     return (await jobRoutes.send<{ retried: boolean }>(path, WRITE)).retried;
   }

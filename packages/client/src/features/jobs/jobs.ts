@@ -6,18 +6,12 @@ import { Batcher } from '../../http/batcher.ts';
 import type { BatchEntry } from '../../http/batcher.ts';
 import type { Request } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
-import { callScope, ISOLATES_REQUESTS, scopedSender } from '../../platform/isolation.ts';
+import { callScope, scopedSender } from '../../platform/isolation.ts';
 import type { Sender } from '../../platform/isolation.ts';
-import { backoffMs } from '../../platform/time.ts';
 import { responseParser } from './status.ts';
 import type { JobStatus } from './status.ts';
 import { JOBS_MAX, Waits } from './waits.ts';
 import type { Found, Waiter } from './waits.ts';
-
-const CHECK_PAUSE_MS_MAX = 4000;
-
-/** How often a worker asks whether its cluster has been upgraded. */
-const RECHECK_MS = 60_000;
 
 /** A stored job. `created` is false if its `transactionId` or `key` named an earlier one. */
 export interface Submitted {
@@ -30,20 +24,14 @@ type SubmitResult = Submitted | { readonly error: string; readonly code: string 
 /** `text` is the JSON of a job to submit, or the id of one to read. */
 type Entry<Result> = BatchEntry<Result> & { readonly text: string };
 
-/** Every method rejects with `not_supported` unless the cluster has jobs. */
+/** The job routes of one client. */
 export class Jobs {
-  /** Whether {@link checkSupport} has passed. */
-  isSupported = false;
   readonly #connection: Connection;
   readonly #parseJson: (text: string) => unknown;
   readonly #submits: Sender<Entry<SubmitResult>>;
   readonly #reads: Sender<Entry<JobStatus | undefined>>;
   #latest: { readonly scope: string; readonly waits: Waits } | undefined;
-  #check: Promise<boolean> | undefined;
   #submitBytes = 0;
-  /** The pops that arrived after this time have marked their jobs. */
-  #marksSinceMs = Infinity;
-  #marksCheckedAtMs = -Infinity;
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -52,44 +40,8 @@ export class Jobs {
     this.#reads = this.#sender((ids) => this.#readAll(ids));
   }
 
-  /** Reads the broker's capabilities until they have listed jobs once. */
-  async checkSupport(): Promise<void> {
-    if (this.isSupported) return;
-    if (ISOLATES_REQUESTS) this.#check = undefined;
-    this.#check ??= this.#isListed().finally(() => (this.#check = undefined));
-    if (!(await this.#check)) {
-      const message =
-        'jobs need cluster version 6: upgrade every broker and let the version rise, or use the SDK of release 0.4.0 until then';
-      throw new QueenError('not_supported', message);
-    }
-    if (this.isSupported) return;
-    this.isSupported = true;
-    const { http } = this.#connection;
-    this.#marksCheckedAtMs = http.now();
-    if (http.capabilities.wasListed('compactJobs')) this.#marksSinceMs = -Infinity;
-  }
-
-  /** Whether a pop that arrived at this time has a `jobId` on each of its jobs. Call {@link checkSupport} first. */
-  async hasMarks(arrivedAtMs: number): Promise<boolean> {
-    const { http } = this.#connection;
-    if (this.#marksSinceMs === Infinity && http.now() - this.#marksCheckedAtMs >= RECHECK_MS) {
-      this.#marksCheckedAtMs = http.now();
-      if (await http.capabilities.isListed('compactJobs')) this.#marksSinceMs = http.now();
-    }
-    return arrivedAtMs > this.#marksSinceMs;
-  }
-
-  /** Rejects with `not_supported` below cluster version 7, where an older broker might ignore what `call` asks for. */
-  async require(capability: 'compactJobs' | 'pipelines', call: string): Promise<void> {
-    await this.checkSupport();
-    if (await this.#connection.http.capabilities.has(capability)) return;
-    const message = `${call} needs cluster version 7: upgrade every broker and let the version rise`;
-    throw new QueenError('not_supported', message);
-  }
-
   /** Sends a request to a job route. By default it is a GET that may be repeated. */
   async send<T>(path: string, request: Partial<Request> = {}): Promise<T> {
-    if (!this.isSupported) await this.checkSupport();
     return this.#connection.http.send({
       method: 'GET',
       repeat: 'safe',
@@ -135,18 +87,6 @@ export class Jobs {
   /** Resolves when every submit so far has its result. */
   drain(): Promise<void> {
     return this.#submits.drain();
-  }
-
-  /** A new cluster lists jobs only after its first election, so a list without them is retried like a request. */
-  async #isListed(): Promise<boolean> {
-    const { http, settings } = this.#connection;
-    for (let attempt = 1; ; attempt += 1) {
-      const has = await http.capabilities.hasNow('jobs');
-      if (has !== false || attempt >= settings.retryAttempts) return has === true;
-      await http.pause(
-        backoffMs(attempt, { baseMs: settings.retryDelayMillis, capMs: CHECK_PAUSE_MS_MAX }),
-      );
-    }
   }
 
   #sender<Result>(send: (texts: string[]) => Promise<Result[]>): Sender<Entry<Result>> {

@@ -51,10 +51,7 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
   if (partition !== undefined) identifier('partition', partition);
   if (state !== undefined && !JOB_STATES.includes(state))
     throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
-  if (parent !== undefined) {
-    nonEmpty('parent', parent);
-    await parts.consumers.jobRoutes.require('pipelines', 'the filter parent');
-  }
+  if (parent !== undefined) nonEmpty('parent', parent);
   for (;;) {
     const path = api`/jobs` + queryString({ queue, state, partition, parent, ...page });
     const { jobs, next } = await parts.consumers.jobRoutes.send<{
@@ -97,7 +94,6 @@ export async function removeJobs(
       ? durationMs('olderThan', olderThan)
       : wholeNumber('olderThan', olderThan, 0);
   const olderThanSeconds = Math.ceil(ms / 1000);
-  await jobRoutes.require('compactJobs', 'removeJobs()');
   const path = api`/jobs` + queryString({ queue, state, olderThanSeconds });
   return jobRoutes.send(path, { method: 'DELETE', repeat: 'keyed', waitMs: REMOVAL_MS });
 }

@@ -3,7 +3,6 @@
 import type { AckItem } from '../../consume/acks.ts';
 import type { Claims } from '../../consume/claims.ts';
 import type { AckTarget, Message } from '../../consume/message.ts';
-import type { HttpClient } from '../../http/http-client.ts';
 
 /** What the transaction id of a job's message starts with. */
 const JOB_PREFIX = 'queen-job:';
@@ -31,8 +30,7 @@ export function namedJobOf(message: Message): string | undefined {
   return (match?.[2] ?? message.consumerGroup) === message.consumerGroup ? match?.[1] : undefined;
 }
 
-/** Makes the acks of jobs final, unless they have or announce a result. Never rejects. */
-export async function markFinal(http: HttpClient, items: readonly AckItem[]): Promise<void> {
-  if (!(await http.capabilities.isListed('jobs'))) return;
+/** Makes the acks of jobs final, unless they have or announce a result. */
+export function markFinal(items: readonly AckItem[]): void {
   for (const item of items) if (item.status === 'completed') item.jobMembers ??= NO_RESULT;
 }

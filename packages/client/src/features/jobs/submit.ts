@@ -23,7 +23,6 @@ export async function submitJob(
     const text = encodeJob({ id, queue, partition, group }, payload, options, span?.headers);
     const validation = schema && validatePayloads(schema, [payload]);
     if (validation !== undefined) await validation;
-    if (options.followUp) await consumers.jobRoutes.require('pipelines', 'followUp');
     const submitted = await consumers.jobRoutes.submit(text);
     span?.end();
     // After a lost response, the repeat of the request finds this call's own job.

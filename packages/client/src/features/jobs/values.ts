@@ -3,12 +3,11 @@
 import { NonRetryableError } from '../../consume/failure.ts';
 import { invalidArgument } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
-import type { HttpClient } from '../../http/http-client.ts';
 import { encodePayload } from '../../produce/items.ts';
 
 const PROGRESS_BYTES_MAX = 1024;
 
-/** The limit of a result before cluster version 7. */
+/** A longer result does not travel in a shared ack. */
 const SHORT_RESULT_BYTES = 56 * 1024;
 
 /** A member of a JSON object with a comma in front, as in `,"result":1`. Throws for what is not JSON, and for long progress. */
@@ -19,17 +18,9 @@ export function memberOf(name: 'result' | 'progress', value: unknown): string {
   return `,"${name}":${text}`;
 }
 
-/** Whether the member of a result needs cluster version 7. */
-export function isLongResult(member = ''): boolean {
+/** Whether the member of a result needs a request of its own. */
+export function isLongResult(member: string): boolean {
   return exceeds(member, SHORT_RESULT_BYTES + ',"result":'.length);
-}
-
-/** Rejects with `invalid_argument` unless the broker takes long results. */
-export async function requireLongResults({ capabilities }: HttpClient): Promise<void> {
-  if (await capabilities.has('compactJobs')) return;
-  throw invalidArgument(
-    `the result must have at most ${SHORT_RESULT_BYTES} bytes as JSON before cluster version 7: upgrade every broker`,
-  );
 }
 
 function exceeds(text: string, bytesMax: number): boolean {
@@ -40,7 +31,7 @@ function exceeds(text: string, bytesMax: number): boolean {
 
 /** The failure of an attempt whose result the broker has refused. One that is too large would be so again. */
 export function refusedResult(cause: QueenError): Error {
-  return cause.status === 413 || cause.code === 'invalid_argument'
+  return cause.status === 413
     ? new NonRetryableError("the job's result is too large: return a reference to the data", {
         cause,
       })
