@@ -1,6 +1,5 @@
-// One client of the current SDK, with default forms, works against a cluster of each release, through its
+// One client of the current SDK, with default forms, works against a cluster of the last release, through its
 // upgrade, and uses the cheapest forms afterwards. Its requests go to every member in turn.
-// The checks of capabilities share that upgrade, with clients of their own.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { Queen } from '@queen-ts/client';
@@ -9,9 +8,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { buildRelease } from './build-release.ts';
-import { checkCapabilities } from './capabilities.ts';
 import { metric } from './metric.ts';
-import { BUILT_RELEASES, clusterVersionOf, CURRENT, RELEASES } from './releases.ts';
+import { CURRENT, RELEASES } from './releases.ts';
 
 const DEADLINE_MS = 600_000;
 const PARTITIONS = 500;
@@ -38,13 +36,12 @@ function recordResponses() {
   return (pattern: RegExp) => [...seen].some((line) => pattern.test(line));
 }
 
-it.each(BUILT_RELEASES)(
-  'loses, repeats and reorders nothing, and no delay or condition is ignored, from %s on',
+it.each(RELEASES.slice(-1))(
+  'loses, repeats and reorders nothing, from %s on',
   async (commit) => {
     const checkout = await buildRelease(commit);
     const cluster = await MemberCluster.found({ size: 3, checkout });
     onTestFinished(() => cluster.dispose());
-    const saw = recordResponses();
     const queen = new Queen({
       urls: cluster.urls,
       loadBalancingStrategy: 'round-robin',
@@ -77,11 +74,7 @@ it.each(BUILT_RELEASES)(
 
     await round();
     await round();
-    expect(saw(/^404 \/api\/v1\/ack\/leases/)).toBe(clusterVersionOf(commit) < 3);
-    expect(saw(/^400 \/api\/v1\/push application\/x-queen-push/)).toBe(commit === RELEASES[0]);
-    const capabilities = await checkCapabilities(cluster, clusterVersionOf(commit));
     for (const id of cluster.members) {
-      await capabilities.beforeEachUpgrade();
       expect(await cluster.terminate(id)).toBe(0);
       cluster.member(id).checkout = CURRENT;
       await cluster.member(id).start({ QUEEN_HTTP_WORKERS: '1' });
@@ -93,7 +86,6 @@ it.each(BUILT_RELEASES)(
         .poll(() => metric(cluster.member(id), 'queen_cluster_version'))
         .toBe(CLUSTER_VERSION_MAX);
     }
-    await capabilities.afterUpgrade();
     const sawSince = recordResponses();
     skipTime(FORM_REST_MS_MAX);
     const cheapest = [

@@ -94,7 +94,7 @@ async function fill(node, round) {
   const itemsOf = (queue) =>
     NAMES.map((partition) => ({ queue, partition, payload: secretOf(partition).repeat(40) }));
   await post('/push', { items: ['q', 'topic', 'done'].flatMap(itemsOf) });
-  await post('/push/delayed', { items: itemsOf('q').map((it) => ({ ...it, delayMs: 1e9 })) });
+  await post('/push', { items: itemsOf('q').map((it) => ({ ...it, delayMs: 1e9 })) });
   const { query_id } = await post('/streams/v1/queries', {
     name: 's',
     source_queue: 'q',

@@ -62,7 +62,7 @@ test('with one request in flight, no call overtakes a conditional one', async ()
       queen.queue('q').send(1, { partition, expectedOffset }),
     ),
   );
-  expect(paths).toEqual(['/push', '/capabilities', '/push', '/push']);
+  expect(paths).toEqual(['/push', '/push', '/push']);
 });
 
 test('conditional calls for different partitions share a request, as JSON', async () => {
@@ -71,7 +71,7 @@ test('conditional calls for different partitions share a request, as JSON', asyn
     queen.queue('q').send(1, { partition, expectedOffset }),
   );
   expect(await outcomesOf(calls)).toEqual([0, 'conflict', 0]);
-  expect(paths).toEqual(['/capabilities', '/push']);
+  expect(paths).toEqual(['/push']);
 });
 
 test.each([3600, 0])(
@@ -89,21 +89,6 @@ test.each([3600, 0])(
     expect([await sending, tries]).toMatchObject([{ status: 'queued', offset: 0 }, 2]);
   },
 );
-
-test('a broker that would ignore the condition stores nothing, and plain calls go on', async () => {
-  const parts = await scene();
-  const queen = intercepted(parts, (path, forward) =>
-    /\/(conditional|capabilities)$/.test(path)
-      ? parts.broker.fetch('/api/v1/unknown', { method: 'POST' })
-      : forward(),
-  );
-  const calls = [
-    queen.queue('q').send(1, { expectedOffset: 0 }),
-    queen.queue('q').send(1),
-    queen.transaction().queue('q').send(1, { expectedOffset: 0 }).commit(),
-  ];
-  expect(await outcomesOf(calls)).toEqual(['not_supported', 0, 'not_supported']);
-});
 
 test('a condition that cannot be checked is refused before anything is sent', async () => {
   const { queen, paths } = recording(await scene());

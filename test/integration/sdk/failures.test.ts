@@ -1,10 +1,8 @@
 // How a worker ends a message that fails: timeouts, the error classes, batches, what is kept, and its events.
 
-import { NonRetryableError, Queen, RetryLaterError } from '@queen-ts/client';
+import { NonRetryableError, RetryLaterError } from '@queen-ts/client';
 import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import { eventually } from '../../support/eventually.ts';
-import { ManualTimers } from './fixture.ts';
 import { scene } from './on-test-broker.ts';
 
 const HOUR_MS = 3_600_000;
@@ -106,26 +104,6 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
       expect(calls).toEqual([...Array(4).fill(upTo(20)), ...upTo(20).map((n) => [n])]);
     },
   );
-});
-
-test('where the broker ignores the delay of RetryLaterError, the worker keeps it and serves other partitions', async () => {
-  const { broker, queue } = await scene(1);
-  const timers = new ManualTimers();
-  const fetch = (url, init) =>
-    broker.fetch(url, { ...init, body: init.body?.replace(',"delayMs":5000', '') });
-  await using queen = new Queen({ url: 'http://127.0.0.1', fetch, timers, handleSignals: false });
-  const seen: number[][] = [];
-  const builder = queen.queue<number>('q').group('g').leaseSeconds(60).each();
-  void builder.consume(({ data }) => {
-    if (seen.push([data, timers.now()]) === 1) throw new RetryLaterError('5s');
-  });
-  for (let second = 0; second < 5; second += 1) {
-    await eventually('it holds the early message', () => timers.pending.includes(1000));
-    if (second === 1) await queue().send(1, { partition: 'other' });
-    timers.advance(1000);
-  }
-  await eventually('the message is due', () => seen.length === 3);
-  expect([seen[1][0], seen[2]]).toEqual([1, [0, 5000]]);
 });
 
 describe('the last try of a batch', () => {

@@ -102,19 +102,6 @@ describe('send()', () => {
     await expect(fired).rejects.toMatchObject({ code: 'method_not_allowed', message });
   });
 
-  test('a broker that would ignore a delay stores nothing, and other sends go on', async () => {
-    const { broker } = await scene();
-    // Such a broker has neither path.
-    const fetch = (url, init) =>
-      broker.fetch(url.replace(/\/(push\/delayed|capabilities)/, '/unknown'), init);
-    await using queen = new Queen({ url: 'http://old.invalid', fetch, handleSignals: false });
-    const sends = [{ delay: '1s' }, {}].map((options, i) => queen.queue('q').send(i, options));
-    expect(await Promise.allSettled(sends)).toMatchObject([
-      { reason: { code: 'not_supported', message: expect.stringContaining('upgrade it') } },
-      { value: { status: 'queued', offset: 0 } },
-    ]);
-  });
-
   test('refuses what it cannot honour, and stores nothing', async () => {
     const { queen } = await scene();
     const counted = () => queen.queue('q', { schema: COUNTED });

@@ -75,9 +75,7 @@ export async function* applyAll(
     plans.push(plan);
   }
   const connections = connectionsOf(plans);
-  // A broker that lists no capabilities does not have this check either.
-  if (connections.length > 0 && (await queen.admin.hasCapability('routing')) === true)
-    await checkValues(queen, { connections });
+  if (connections.length > 0) await checkValues(queen, { connections });
   for (const [i, it] of manifests.entries()) {
     const { isNew, changes, remarks = [], execute } = plans[i]!;
     const result = isNew ? 'created' : changes.length > 0 ? 'configured' : 'unchanged';
@@ -110,8 +108,7 @@ async function requireCapabilities(
   { needs = [] }: Plan,
 ): Promise<void> {
   for (const [setting, capability] of [[`a ${kind}`, CAPABILITIES[kind]], ...needs]) {
-    if (capability === undefined || (await queen.admin.hasCapability(capability)) !== false)
-      continue;
+    if (capability === undefined || (await queen.admin.hasCapability(capability))) continue;
     const remedy = 'upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION';
     throw lineError(source, line, `${setting} needs the capability ${capability}: ${remedy}`);
   }

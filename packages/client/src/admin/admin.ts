@@ -355,12 +355,10 @@ export class Admin extends PoolOperations {
     return this.#http.get('/auth/me');
   }
 
-  /**
-   * Whether the cluster version allows a feature, such as `presets`. It is undefined if the broker has no list of
-   * capabilities, as up to 0.4.0. The list is cached for a minute, but read again before the result is false.
-   */
-  async hasCapability(name: string): Promise<boolean | undefined> {
-    return this.#http.capabilities.has(name);
+  /** Whether the cluster version allows a feature, such as `presets`. Each call asks the broker. */
+  async hasCapability(name: string): Promise<boolean> {
+    const { capabilities } = await this.#http.get<{ capabilities: string[] }>(api`/capabilities`);
+    return capabilities.includes(name);
   }
 
   /** The facts of every member. It works without a leader, and lists members that are down. */

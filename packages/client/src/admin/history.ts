@@ -84,9 +84,7 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
   async #page(offset: number): Promise<FetchEntry> {
     const { queue, partition } = this.#place;
     const entries = [{ queue, partition, offset }];
-    const body = await fetchEntries(this.#http, entries, true).catch((error: QueenError) =>
-      rethrowUnsupported(this.#http, entries, error),
-    );
+    const body = await fetchEntries(this.#http, entries, true);
     const page = body.entries[0]!;
     if (page.error === 'UNKNOWN_TOPIC_OR_PARTITION') {
       const message = `there is no queue ${JSON.stringify(queue)}: check the name, or create the queue`;
@@ -105,19 +103,6 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
     const message = `partition ${JSON.stringify(this.#place.partition)} no longer has offset ${offset}: ${why}`;
     return new QueenError('history_truncated', message, { status: 200, body });
   }
-}
-
-/** Brokers up to 0.3.0 refuse the field that makes the read see every acknowledged write. It came with conditional appends. */
-async function rethrowUnsupported(
-  http: HttpClient,
-  entries: readonly object[],
-  cause: QueenError,
-): Promise<never> {
-  if (cause.status !== 400 || (await http.capabilities.isListed('conditionalAppends'))) throw cause;
-  // Release 0.4.0 has the field but no list. If the request is wrong in another way, it fails without the field too.
-  await fetchEntries(http, entries);
-  const message = 'the broker cannot serve history(): upgrade it to a version after 0.3.0';
-  throw new QueenError('not_supported', message, { status: 400, cause });
 }
 
 /** Records an event under its first transaction id, and returns whether the id is new or had another payload. */

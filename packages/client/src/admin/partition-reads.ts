@@ -37,7 +37,7 @@ export type FetchEntry = Omit<FetchedPartition, 'nextOffset' | 'error'> & {
   readonly error?: string;
 };
 
-/** One request. A `consistent` one sees every acknowledged write; brokers up to 0.3.0 refuse it. */
+/** One request. A `consistent` one sees every acknowledged write. */
 export function fetchEntries(
   http: HttpClient,
   entries: readonly object[],

@@ -2,7 +2,6 @@
 
 import type { Connection } from '../core/connection.ts';
 import { invalidArgument } from '../errors.ts';
-import type { QueenError } from '../errors.ts';
 import { memberOf } from '../features/jobs/values.ts';
 import { Batcher } from '../http/batcher.ts';
 import type { BatchEntry } from '../http/batcher.ts';
@@ -10,7 +9,7 @@ import type { Request } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../platform/ids.ts';
-import { DELAY_MS_MAX, errorText } from './failure.ts';
+import { errorText } from './failure.ts';
 import type { AckOptions, AckResult, AckStatus, AckTarget } from './message.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
@@ -25,9 +24,6 @@ export const ACK_OPTIONS = ['group', 'error', 'delayMs', 'result'];
 
 /** Pause before acks are sent again after the retries of their request are used up. */
 const RETRY_MS = 1000;
-
-/** Release 0.2.0 refuses a whole request if a delay in pop mode is longer than this. */
-const OLD_DELAY_MS_MAX = 43_200_000;
 
 const NO_REFUSAL = (): undefined => undefined;
 const NO_RETRY = (): boolean => false;
@@ -113,7 +109,7 @@ export class Acks {
   }
 
   #createBatcher(key: string | undefined, group: string | undefined): Batcher<AckResult, AckEntry> {
-    const { http, platform, log } = this.#connection;
+    const { http, platform } = this.#connection;
     const head = group === undefined ? '' : `"consumerGroup":${JSON.stringify(group)},`;
     const batcher = new Batcher<AckResult, AckEntry>(
       platform,
@@ -130,29 +126,13 @@ export class Acks {
           ...(isSafe ? { repeat: 'safe' } : { repeat: 'keyed', key: mintId() }),
         };
         const shouldRetry = (): boolean => entries.some((entry) => entry.shouldRetry?.());
-        const send = (it: Request) => sendPersistently(http, it, RETRY_MS, shouldRetry);
-        return send(request).catch(async (error: QueenError) => {
-          // A result is the application's JSON, and a broker that takes one takes any delay.
-          const mayBeOld = error.status === 400 && !/"(?:result|progress)":/.test(text);
-          const body = mayBeOld ? withOldDelays(request.body as string) : request.body;
-          if (body === request.body) throw error;
-          const results = await send({ ...request, body, key: mintId() });
-          log('error', 'this broker delays a retry by at most 12 hours: upgrade it', { group });
-          return results;
-        });
+        return sendPersistently(http, request, RETRY_MS, shouldRetry);
       },
       { onIdle: () => this.#batchers.delete(key) },
     );
     this.#batchers.set(key, batcher);
     return batcher;
   }
-}
-
-/** Shortens the delays that only release 0.2.0 refuses. A request that is wrong in another way stays wrong. */
-function withOldDelays(body: string): string {
-  return body.replaceAll(/(?<="delayMs":)\d+/g, (ms) =>
-    Number(ms) > DELAY_MS_MAX ? ms : String(Math.min(Number(ms), OLD_DELAY_MS_MAX)),
-  );
 }
 
 /** The ack of `target`. Throws `invalid_argument`. */

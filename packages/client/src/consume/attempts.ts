@@ -20,11 +20,10 @@ export interface Delivery {
   readonly attempts?: readonly Run[];
 }
 
-/** The messages of a response. A redelivery without `attempts` is from an older broker, and gets no guess. */
+/** The messages of a response. */
 export function deliveredMessages({ messages = [], attempts }: Delivery): Message[] {
   let next = 0;
   for (const message of messages) {
-    if (attempts === undefined && message.deliveryAttempt > 1) continue;
     const { partitionId, offset } = message;
     const run = attempts?.[next];
     const isInRun =

@@ -14,7 +14,7 @@ const PAUSES_KEY = Symbol.for('queen-ts.pausesKey');
 const IS_SHORTENED = Symbol.for('queen-ts.isShortened');
 
 /** The longest wait that the broker accepts: a week. */
-export const DELAY_MS_MAX = 604_800_000;
+const DELAY_MS_MAX = 604_800_000;
 
 /** The broker keeps no more of an error text. */
 const TEXT_LENGTH_MAX = 4096;

@@ -11,7 +11,6 @@ import { mintId } from '../platform/ids.ts';
 import type { Acks } from './acks.ts';
 import { claimsOf } from './claims.ts';
 import type { Claim, Claims } from './claims.ts';
-import { Delays } from './delays.ts';
 import { Listeners } from './events.ts';
 import { GroupPauses } from './group-pauses.ts';
 import type { Handler, WorkerSettings } from './handler.ts';
@@ -46,7 +45,6 @@ export abstract class JobOwner implements JobHost {
   readonly handler: Handler<never>;
   readonly listeners: Listeners;
   readonly lastTries: LastTries;
-  readonly delays: Delays;
   readonly pauses: GroupPauses;
   readonly messageAcks: MessageAcks = new MessageAcks(this);
   readonly leaseAcks: LeaseAcks = new LeaseAcks(this);
@@ -76,7 +74,6 @@ export abstract class JobOwner implements JobHost {
     this.handler = handler;
     this.listeners = listeners;
     this.lastTries = new LastTries(connection.http, settings);
-    this.delays = new Delays(connection);
     this.pauses = new GroupPauses(connection, settings);
     this.persistence = new Persistence(connection.http);
     this.#trace = traceMethod(connection);

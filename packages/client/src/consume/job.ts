@@ -9,7 +9,6 @@ import { namedJobOf } from '../features/jobs/own-acks.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import type { Claim, ClaimHolder, Claims } from './claims.ts';
-import type { Delays } from './delays.ts';
 import { ackOf, describeError, GIVE_BACK, isShortened, stackOf } from './failure.ts';
 import type { GroupPauses } from './group-pauses.ts';
 import { Context, withTimeout } from './handler-context.ts';
@@ -36,7 +35,6 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly leaseAcks: LeaseAcks;
   readonly handler: Handler<never>;
   readonly lastTries: LastTries;
-  readonly delays: Delays;
   readonly pauses: GroupPauses;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
@@ -154,8 +152,6 @@ export class Job implements ClaimHolder, ContextOwner {
   async #runOrdered(claim: Claim): Promise<void> {
     const { schema, each, batch = BROKER_BATCH } = this.#host.settings;
     const { messages } = claim;
-    const hold = this.#host.delays.hold(messages[0]!);
-    if (hold !== undefined && !(await hold)) return this.#giveBack(claim);
     let lastTry = this.#host.lastTries.resume(messages[0]!);
     let aloneTo = lastTry
       ? messages.findLastIndex((it) => it.offset <= lastTry!.finalOffset) + 1
@@ -373,7 +369,6 @@ export class Job implements ClaimHolder, ContextOwner {
     const isFinal = status !== 'retry' && message.offset <= (lastTry?.finalOffset ?? -1);
     // As in #refuse: a dead letter would also pass the messages that the application has yet to ack.
     if ((isFinal || status === 'dlq') && claim.completedCount < from) return;
-    if (delayMs && message.receipt === undefined) this.#host.delays.note(message, delayMs);
     if (isFinal) this.#host.lastTries.suspend(message, lastTry!);
     this.#ack(span, { status: isFinal ? 'dlq' : status, error, delayMs });
   }

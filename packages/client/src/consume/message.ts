@@ -23,9 +23,9 @@ export interface Message<T = unknown> {
   consumerGroup: string;
   /** From 1. Counts the pops of the partition that began at the same message; in pop mode, of this message. */
   deliveryAttempt: number;
-  /** One more than the failures of this message itself. Absent in a redelivery by an older broker. */
+  /** One more than the failures of this message itself. */
   attempt?: number;
-  /** Whether a failure now uses up the message's retries. An older broker never says so. */
+  /** Whether a failure now uses up the message's retries. */
   isLastAttempt?: boolean;
   /** The message may have crashed a worker, so a worker keeps it apart from other suspects. */
   isSuspect?: true;

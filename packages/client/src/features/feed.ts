@@ -75,7 +75,6 @@ export class Feed<T = unknown> implements AsyncIterable<FeedMessage<T>> {
     for (let isWaiting = false; ; isWaiting = follow) {
       // The first request does not wait, so that a retry of it cannot move `now` far.
       const maxWaitMs = isWaiting ? http.longPolls.waitMs(WAIT_MS) : 0;
-      const isJudged = clusterId !== undefined && (await http.capabilities.isListed('generations'));
       const page = await http
         .send<FeedPage>({
           method: 'POST',
@@ -85,7 +84,7 @@ export class Feed<T = unknown> implements AsyncIterable<FeedMessage<T>> {
             since,
             from,
             maxWaitMs,
-            ...(isJudged && { clusterId }),
+            clusterId,
           }),
           repeat: 'safe',
           isRead: true,
@@ -106,13 +105,6 @@ export class Feed<T = unknown> implements AsyncIterable<FeedMessage<T>> {
       if (page === undefined && signal?.aborted === true) return;
       // A long poll that a proxy has ended has no page either.
       if (page === undefined || page === 'again') continue;
-      if (!isJudged && page.clusterId !== (clusterId ?? page.clusterId)) {
-        if (await http.capabilities.has('generations')) continue;
-        throw new QueenError(
-          'feed_reset',
-          'the cluster was restored or replaced, so the position is not valid: start again',
-        );
-      }
       clusterId = page.clusterId;
       const removed = Object.entries(page.removedThrough);
       // A reader that asks for the oldest retained message has not missed what was gone by then.

@@ -14,14 +14,7 @@ import { api } from '../http/paths.ts';
 import { identifier, knownKeys, listOf, nonEmpty } from '../input/arguments.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import { mintId } from '../platform/ids.ts';
-import { conditionalPath, rethrowConditional } from '../produce/condition.ts';
-import {
-  encodeItem,
-  encodePayload,
-  isConditional,
-  readItems,
-  validatePayloads,
-} from '../produce/items.ts';
+import { encodeItem, encodePayload, readItems, validatePayloads } from '../produce/items.ts';
 import type { Item } from '../produce/items.ts';
 import type { PushItem, SendOptions } from '../produce/push-types.ts';
 import { fillTimer, readSend } from '../produce/send.ts';
@@ -130,8 +123,6 @@ export class Transaction {
   readonly kv: KvSteps<this>;
   readonly #parts: ClientParts;
   readonly #key = mintId();
-  /** Kept like the key, which the broker recognizes only under the same path. */
-  #choosePath: (() => Promise<string>) | undefined;
   readonly #acks: AckItem[] = [];
   readonly #jobAcks: AckItem[] = [];
   /** The claims of the client that runs an acked job. */
@@ -356,19 +347,14 @@ export class Transaction {
       this.#hasAckAfterPush || this.#linkCount > 0 || this.#riders.has('jobs')
         ? undefined
         : binaryTransactionBody(connection, this.#pushed, head);
-    const hasCondition = this.#pushed.some(({ item }) => isConditional(item));
-    const path = api`/transaction`;
-    if (hasCondition) this.#choosePath ??= conditionalPath(connection.http, path);
-    const sending = connection.http.send<Committed | RolledBack>({
+    const body = await connection.http.send<Committed | RolledBack>({
       method: 'POST',
-      path,
-      choosePath: this.#choosePath,
+      path: api`/transaction`,
       body: binary ?? json(this.#operations),
       repeat: 'keyed',
       key: this.#key,
       acceptsLate: this.#acks.length > 0,
     });
-    const body = await (hasCondition ? sending.catch(rethrowConditional) : sending);
     if (body.success || 'kvReason' in body) return body;
     const { reason } = body;
     const details = { status: 200, reason, body };

@@ -8,7 +8,6 @@ import { invalidArgument, messageOf, QueenError, withUnknownOutcome } from '../e
 import { BusySet } from '../platform/busy-map.ts';
 import { mintId } from '../platform/ids.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
-import { Capabilities } from './capabilities.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import {
   isPage,
@@ -22,7 +21,6 @@ import { KeptToken } from './kept-token.ts';
 import { LongPolls } from './long-polls.ts';
 import { Nodes } from './nodes.ts';
 import { isRefusalOfForm, mayBeCausedByForm } from './optional-form.ts';
-import { api } from './paths.ts';
 import { Probes } from './probes.ts';
 import { Retries } from './retries.ts';
 import { SilenceWatch } from './silence.ts';
@@ -34,8 +32,6 @@ import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
-  /** Gives the path that is used in place of `path`: a result of `capabilities.pathChooser`. */
-  readonly choosePath?: (() => Promise<string>) | undefined;
   /** JSON text, or the bytes of a binary push or transaction. */
   readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
   /** Resolves with the bytes of a 200 response that is a framed pop. Any other is parsed as JSON. */
@@ -86,17 +82,6 @@ export interface Request {
 /** The HTTP side of one client. */
 export class HttpClient {
   readonly longPolls = new LongPolls();
-  readonly capabilities = new Capabilities(
-    (isQuick) =>
-      this.send({
-        method: 'GET',
-        path: api`/capabilities`,
-        repeat: 'safe',
-        isExpected: (body) => Array.isArray((body as { capabilities?: unknown })?.capabilities),
-        ...(isQuick && { isOptional: true, timeoutMsMax: this.#settings.connectTimeoutMillis }),
-      }),
-    () => this.now(),
-  );
   readonly #settings: Settings;
   readonly #transport: Transport;
   readonly #log: Log;
@@ -155,9 +140,7 @@ export class HttpClient {
 
   /** Resolves with the parsed body, or undefined if it is empty. Rejects with a QueenError. */
   send<T>(request: Request): Promise<T> {
-    const response =
-      request.choosePath?.().then((path) => this.#sendWithinLimit<T>({ ...request, path })) ??
-      this.#sendWithinLimit<T>(request);
+    const response = this.#sendWithinLimit<T>(request);
     if (request.method !== 'GET' && request.isRead !== true) {
       const forget = (): void => void this.#writes.delete(write);
       const write = response.then(forget, forget);

@@ -11,9 +11,6 @@ import { PRIORITY_HEADER } from './table.ts';
 
 const NAMESPACE = 'queen-outbox';
 
-/** The capability of a broker that takes a job's `missingDependency`. */
-const FAILS_DEPENDANTS = 'missingDependencies';
-
 /** What the requests need of their relay. */
 export interface BrokerAccess {
   readonly connection: Connection;
@@ -67,7 +64,7 @@ export class Receipt {
     const push = items.length === 0 ? '' : `{"type":"push","items":[${items.join()}]}`;
     let body = withMember({ kv: [put] }, 'operations', `[${push}]`);
     if (items.length < batch.length)
-      body = `${body.slice(0, -1)},"jobs":[${await this.#encodeJobs(batch)}]}`;
+      body = `${body.slice(0, -1)},"jobs":[${this.#encodeJobs(batch)}]}`;
     const { success, reason, error, results } = await this.#post<Response>(api`/transaction`, body);
     if (success !== true) throw new QueenError(reason, error);
     this.#version = results.findLast(({ op }) => op === 'put')!.version!;
@@ -92,22 +89,15 @@ export class Receipt {
     });
     // If the broker refuses this, the batch's own request tells why, or its repeats are found one by one.
     const results = await this.#post<readonly { status: string }[]>(
-      api`/push/conditional`,
+      api`/push`,
       JSON.stringify({ items }),
     ).catch(() => []);
     return new Set(messages.filter((_, i) => results[i]?.status === 'duplicate'));
   }
 
-  async #encodeJobs(batch: readonly Row[]): Promise<string> {
-    const { capabilities } = this.#access.connection.http;
-    const has = (name: string): Promise<boolean | undefined> =>
-      this.#access.call(() => capabilities.has(name));
-    if (!(await has('jobs')))
-      throw new QueenError('cluster_version', 'jobs need cluster version 6: upgrade the brokers');
+  #encodeJobs(batch: readonly Row[]): string {
     const jobs = batch.filter(({ job }) => job !== null);
-    const canFail =
-      jobs.some(({ job }) => job!.includes('"dependsOn"')) &&
-      (await has(FAILS_DEPENDANTS)) === true;
+    const canFail = jobs.some(({ job }) => job!.includes('"dependsOn"'));
     const ids = new Set(batch.map(({ id }) => id));
     // A dependency that stays in the table is not missing: its dependant is refused, and tried again.
     const isComplete = (row: Row): boolean =>

@@ -1,7 +1,6 @@
-// Delays on a push. Older brokers ignore the fields and deliver at once, so unless the broker lists the
-// capability, a request with a delayed item goes to a path that they do not have.
+// Delays on a push.
 
-import { invalidArgument, QueenError } from '../errors.ts';
+import { invalidArgument } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
@@ -40,24 +39,13 @@ export async function sendDelayed(
   body: string,
   retryMs: number | undefined,
 ): Promise<unknown> {
-  const path = api`/push`;
   const request = {
     method: 'POST',
-    path,
-    choosePath: http.capabilities.pathChooser('delayedPushes', path, api`/push/delayed`),
+    path: api`/push`,
     body,
     repeat: 'keyed',
     key: mintId(),
     isExpected: Array.isArray,
   } as const;
-  try {
-    return await (retryMs === undefined
-      ? http.send(request)
-      : sendPersistently(http, request, retryMs));
-  } catch (cause) {
-    if (!(cause instanceof QueenError) || cause.code !== 'no_such_route') throw cause;
-    const message =
-      'the broker cannot delay a push, so nothing was stored: upgrade it to 0.2.0, or use queen.timer()';
-    throw new QueenError('not_supported', message, { status: 404, cause });
-  }
+  return retryMs === undefined ? http.send(request) : sendPersistently(http, request, retryMs);
 }

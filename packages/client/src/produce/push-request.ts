@@ -10,7 +10,6 @@ import { mayBeCausedByForm } from '../http/optional-form.ts';
 import { api } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../platform/ids.ts';
-import { conditionalPath, rethrowConditional } from './condition.ts';
 import { sendDelayed } from './delay.ts';
 import { encodeItem } from './items.ts';
 import type { KeyPolicy } from './key-policy.ts';
@@ -39,7 +38,6 @@ export async function sendPush(
   const request: Request = {
     method: 'POST',
     path: PUSH_PATH,
-    choosePath: isConditional ? conditionalPath(http, PUSH_PATH) : undefined,
     ...(key === undefined ? { repeat: 'safe' } : { repeat: 'keyed', key }),
     isExpected: Array.isArray,
     onUnknownOutcome: () => (wasInDoubt = true),
@@ -67,9 +65,7 @@ export async function sendPush(
         : sendPersistently(http, basic, retryMs));
     }
   } catch (error) {
-    const failure = wasInDoubt ? withUnknownOutcome(error as QueenError) : error;
-    if (isConditional) rethrowConditional(failure);
-    throw failure;
+    throw wasInDoubt ? withUnknownOutcome(error as QueenError) : error;
   }
   if (wasInDoubt) claimOwnDuplicates(items, results as PushResult[]);
   return results;

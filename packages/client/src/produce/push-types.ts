@@ -24,7 +24,7 @@ export interface PushEnvelope {
   readonly priority?: number | undefined;
 }
 
-/** Keeps a message out of its partition for a time, by one of the two. It needs a broker of version 0.2.0. */
+/** Keeps a message out of its partition for a time, by one of the two. */
 export interface PushDelay {
   /** From the moment the broker stores it. With 0 or less the message is not delayed. */
   readonly delayMs?: number | undefined;
