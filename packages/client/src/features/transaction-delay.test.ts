@@ -1,3 +1,5 @@
+// Delayed items in a transaction.
+
 import { expect, test } from 'vitest';
 import { Queen } from '../index.ts';
 
