@@ -120,7 +120,7 @@ describe.each([undefined, 'acme'])('in the tenant %s', (tenant) => {
   test.each([
     ['one queue', () => 'large'],
     ['many small queues', (i: number) => `small-${i}`],
-  ])('a producer that fills the budget with %s stops nobody else', async (_, queueOf) => {
+  ])('a producer that fills the budget with %s stops nobody else @slow', async (_, queueOf) => {
     const node = await small(tenant);
     await node.submit({ id: 'open', queue: 'other' }, 'a');
     const { refusal } = await fill(await node.producer(), (i, n) => blocked(queueOf(i), n));
@@ -135,7 +135,7 @@ describe.each([undefined, 'acme'])('in the tenant %s', (tenant) => {
   });
 });
 
-test('a producer without grants that invents queues stops neither KV writes nor results', async () => {
+test('a producer without grants that invents queues stops neither KV writes nor results @slow', async () => {
   const node = await small();
   await node.submit({ id: 'open', queue: 'other' }, 'a');
   const producer = callsOf(node.fetch, bearer(tokenOf({ role: 'write-only' })));
@@ -146,7 +146,7 @@ test('a producer without grants that invents queues stops neither KV writes nor 
 });
 
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
-  test('results of three times the budget are kept, and every kind of read gets them', async () => {
+  test('results of three times the budget are kept, and every kind of read gets them @slow', async () => {
     const node = await small(undefined, mode);
     const ids = Array.from({ length: 80 }, (_, i) => `j${i}`);
     await node.submit({ id: 'open', queue: 'other' }, ...ids);
@@ -204,7 +204,7 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
   });
 });
 
-test('a transaction that acks may grow a large namespace, and one that does not is refused', async () => {
+test('a transaction that acks may grow a large namespace, and one that does not is refused @slow', async () => {
   const node = await small();
   await node.submit({ id: 'open', queue: 'other' }, 'a');
   await node.put('totals', 20_000);

@@ -56,7 +56,7 @@ describe.each(['ordered', 'pop', 'priorities'])('%s', (kind) => {
   }
 
   test.each([2, 5])(
-    'after %i kills, new work starts at once, and the suspects end soon',
+    'after %i kills, new work starts at once, and the suspects end soon @slow',
     async (kills) => {
       const { queen, clock, starts, done, send, sendAll, spawn, letters } = await start({
         leaseTime: 5,

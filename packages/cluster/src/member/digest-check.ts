@@ -31,6 +31,7 @@ export interface DigestCheckParts {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly counters: DigestCounters;
+  readonly checkIntervalUs?: number | undefined;
 }
 
 /** The periodic comparison of one member. */
@@ -48,8 +49,8 @@ export class DigestCheck {
   /** Starts comparing; a stopped check stays stopped. */
   start(): void {
     if (this.#isStopped) return;
-    const { scheduler, local } = this.#parts;
-    this.#cancelTimer = scheduler.after(INTERVAL_US, () => {
+    const { scheduler, local, checkIntervalUs = INTERVAL_US } = this.#parts;
+    this.#cancelTimer = scheduler.after(checkIntervalUs, () => {
       this.#compare().then(
         () => this.start(),
         (error: unknown) => local.fail(error),

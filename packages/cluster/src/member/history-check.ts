@@ -50,6 +50,7 @@ interface OwnHistory {
 
 /** Dependencies of a {@link HistoryCheck}. */
 export interface HistoryCheckParts {
+  readonly checkIntervalUs?: number | undefined;
   readonly local: Pick<NodeBroker, 'raftStatus' | 'log' | 'receive' | 'saveCommitIndex' | 'fail'>;
   readonly transport: CallTransport;
   readonly clock: Clock;
@@ -86,8 +87,8 @@ export class HistoryCheck {
   /** Starts saving the commit index; a stopped check stays stopped. */
   start(): void {
     if (this.#isStopped) return;
-    const { scheduler, local } = this.#parts;
-    this.#cancelTimer = scheduler.after(SAVE_US, () => {
+    const { scheduler, local, checkIntervalUs = SAVE_US } = this.#parts;
+    this.#cancelTimer = scheduler.after(checkIntervalUs, () => {
       const { durableCommitIndex } = local.raftStatus;
       if (durableCommitIndex === this.#savedIndex) return this.start();
       this.#savedIndex = durableCommitIndex;

@@ -56,6 +56,8 @@ export interface MemberOptions extends BrokerOptions {
   /** The initial voters of a new cluster. A node that waits to be added is not among them. */
   readonly voters: readonly NodeId[];
   readonly facts: ProcessFacts;
+  /** How often the member compares its digest and saves its commit index. Default: a second. */
+  readonly checkIntervalUs?: number | undefined;
   readonly ephemeral: EphemeralLimits;
   /** Called once for every unintended loss of ephemeral messages. */
   readonly onEphemeralLoss: (loss: EphemeralLoss) => void;
@@ -143,7 +145,7 @@ export class Member {
         : new MemberBroker({ local, transport, watch, clock, scheduler, rng, limits, counters });
     this.broker = this.#members ?? local;
     this.#digestCheck =
-      transport && new DigestCheck({ local, transport, clock, scheduler, counters: this.digests });
+      transport && new DigestCheck({ ...options, local, transport, counters: this.digests });
     const { entriesInFlightMax } = options.limits;
     this.#history =
       transport && new HistoryCheck({ ...options, local, transport, entriesInFlightMax });

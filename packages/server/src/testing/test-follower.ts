@@ -58,6 +58,8 @@ async function startFollower(config: Config, { startMs, log }: MemorySetup): Pro
         configured,
         voters: IDS,
         scheduler,
+        // Each periodic timer would be a step of every `advance`.
+        checkIntervalUs: RARELY_MS * 1000,
         ephemeral: { ...config.ephemeral, memberTtlUs: 8 * RARELY_MS * 1000 },
         electionMs: nodeId === 1 ? ELECTION_MS : 10 * ELECTION_MS,
         openTransport: (local) => network.create(nodeId, peers, local.versions.range),
