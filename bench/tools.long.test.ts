@@ -21,7 +21,7 @@ describe('the tools of package.json', () => {
 
   test('are found', () => {
     expect(tools.map(([name]) => name)).toEqual(
-      expect.arrayContaining(['bench', 'bench:push', 'conformance', 'sim', 'chaos', 'fuzz:routes']),
+      expect.arrayContaining(['bench', 'bench:gate', 'conformance', 'sim', 'chaos', 'fuzz:routes']),
     );
   });
 

@@ -1,4 +1,4 @@
-// The load shapes of `bench:scenarios`, in the order in which they run.
+// The load shapes of `bench:run -- scenarios`, in the order in which they run.
 
 import type { Environment } from '../broker-process.ts';
 import type { LoadResult, Second } from '../load/result.ts';

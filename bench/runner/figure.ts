@@ -6,7 +6,7 @@ import { textTable } from './text-table.ts';
 export interface Target {
   readonly kind: 'atLeast' | 'atMost';
   readonly value: number;
-  /** Its name for `npm run bench:bars -- --only`. */
+  /** Its name for `npm run bench:run -- bars --only`. */
   readonly id?: string | undefined;
 }
 
