@@ -6,6 +6,7 @@ import { countPartition } from '../../inspect/listings/counts.ts';
 import { readGroup } from '../../inspect/listings/groups.ts';
 import { readQueueDepth } from '../../inspect/listings/queue-depth.ts';
 import { partitionStatus, statusAt } from '../../inspect/messages/message-status.ts';
+import { readTotals } from '../../inspect/totals/queries.ts';
 import { completed, EngineView } from '../../state/view.ts';
 import type { EngineDriver } from '../../testing.ts';
 import { GROUP } from '../../testing/deliveries.ts';
@@ -96,4 +97,16 @@ test('a window that ran out counts as over before any entry notices it', () => {
   take(driver, 1);
   driver.wait(2);
   expect(shown(driver)).toMatchObject({ counts: [2, 0], isLeased: false });
+});
+
+test('a lease stops counting at its deadline, although its timer is rounded up to 1 ms', () => {
+  const driver = withShared(1);
+  driver.nowUs += 300;
+  take(driver, 1);
+  const deadlineUs = driver.engine.state.nowUs + 60_000_000;
+  driver.nowUs = deadlineUs - 2000;
+  driver.cycle(() => driver.engine.advanceTo(driver.nowUs));
+  const inFlightAt = (nowUs: number) =>
+    completed(readTotals(driver.engine.view(nowUs)))[0]!.groups[0]!.inFlight;
+  expect([inFlightAt(deadlineUs - 1), inFlightAt(deadlineUs)]).toEqual([1, 0]);
 });

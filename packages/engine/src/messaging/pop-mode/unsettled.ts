@@ -10,6 +10,7 @@ import {
   countWithoutCursor,
 } from '../../state/totals/partition-tally.ts';
 import type { EngineView } from '../../state/view.ts';
+import { TICK_US } from '../../tables/timing-wheel.ts';
 
 /** A group's progress in one partition. */
 export interface Unsettled {
@@ -65,13 +66,13 @@ export function countUncancelled(
 
 /**
  * Counts the messages of a cursor that workers hold. A follower fires timers only when an entry
- * arrives, so if a timer is overdue, the hand-outs are checked one by one.
+ * arrives, and timers are rounded up to a tick. So if one may be overdue, the hand-outs are checked one by one.
  */
 function countLeased(view: EngineView, cursorRow: number): number {
   const { state, nowUs } = view;
   const { handouts, handoutEnds } = state;
   const leased = handouts.leased(cursorRow);
-  if (leased === 0 || handoutEnds.nextUs() > nowUs) return leased;
+  if (leased === 0 || handoutEnds.nextUs() >= nowUs + TICK_US) return leased;
   return liveLeases(view, cursorRow).leased;
 }
 
