@@ -1,6 +1,6 @@
 // Brings this checkout into a state that runs: installs dependencies and builds the packages when
 // something changed since the last time. Plain JavaScript without dependencies, because on a fresh
-// machine it runs before anything is installed, on whatever Node (>= 20) is there.
+// machine it runs before anything is installed.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';

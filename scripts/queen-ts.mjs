@@ -14,6 +14,12 @@ const broker = fromRoot(isCheckout ? 'packages/server/dist/main.js' : 'dist/main
 process.exitCode = await main();
 
 async function main() {
+  const { version, engines } = JSON.parse(readFileSync(fromRoot('package.json'), 'utf8'));
+  const oldest = engines.node.replace('>=', '');
+  if (Number.parseInt(process.versions.node, 10) < Number(oldest)) {
+    console.error(`queen-ts: needs Node.js ${oldest} or newer, this is ${process.versions.node}`);
+    return 1;
+  }
   let node = process.execPath;
   if (isCheckout) {
     const { NODE, prepare } = await import('./prepare.mjs');
@@ -29,7 +35,7 @@ async function main() {
   const { processStreams, runCli } = await import(cli.href);
   return runCli(process.argv.slice(2), {
     ...processStreams(process),
-    version: JSON.parse(readFileSync(fromRoot('package.json'), 'utf8')).version,
+    version,
     env: process.env,
     runBroker: (launch) => runBroker({ node, main: fileURLToPath(broker) }, launch),
   });

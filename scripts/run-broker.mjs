@@ -1,7 +1,6 @@
 // Runs the broker for the `queen-ts` executable: with the V8 flags of `npm start`, and for no longer than
 // this process lives.
 
-import { spawnSync } from 'node:child_process';
 import { BROKER_NODE_FLAGS } from './node-flags.mjs';
 import { runChild } from './run-child.mjs';
 
@@ -14,7 +13,7 @@ const LINK = new URL('launcher-link.mjs', import.meta.url).href;
  * @returns {Promise<number>} the broker's exit code, or 128 + n if signal n ended it
  */
 export async function runBroker({ node, main }, { env, args = [], onReady, onOutput, input }) {
-  const nodeArgs = [...flagsKnownTo(node), '--import', LINK, main, ...args];
+  const nodeArgs = [...BROKER_NODE_FLAGS, '--import', LINK, main, ...args];
   const { exitCode, output } = await runChild(node, nodeArgs, {
     env,
     input,
@@ -28,15 +27,4 @@ export async function runBroker({ node, main }, { env, args = [], onReady, onOut
   });
   onOutput?.(output);
   return exitCode;
-}
-
-/**
- * Node refuses to start with a flag that its V8 does not know.
- * @param {string} node
- */
-function flagsKnownTo(node) {
-  const { stdout } = spawnSync(node, ['--v8-options'], { encoding: 'utf8' });
-  return BROKER_NODE_FLAGS.filter((flag) =>
-    stdout.includes(`--${flag.replace(/^--(no-)?|=.*/g, '')} `),
-  );
 }

@@ -56,7 +56,7 @@ export const benchmark = defineBenchmark({
   measure: async (run, { only, messages, fills, quick, ...lengths }) => {
     const isLimited = !quick && hasContainers();
     if (!isLimited)
-      console.log('The cold drains need Docker with the image node:24-slim, and no --quick.');
+      console.log('The cold drains need Docker with the image node:26-slim, and no --quick.');
     const temporary = temporaryFolder('queen-bench-', () => {});
     const filling = {
       folder: resolve(fills ?? temporary.path),

@@ -65,7 +65,7 @@ export const benchmark = defineBenchmark({
 function steady(place: 'process' | 'container'): Part {
   return async (stage, { rate, seconds }, run) => {
     if (place === 'container' && !hasContainers())
-      throw new Error('it needs Docker with the image node:24-slim');
+      throw new Error('it needs Docker with the image node:26-slim');
     const { rounds, warmupSeconds } = run.settings;
     const nodes = await startNodes(stage, [stage.folder()], place === 'container');
     const load = loadOn(nodes, `--shape=entity --rate=${rate}`);

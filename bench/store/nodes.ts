@@ -11,7 +11,7 @@ import { membersOf, STOP_MS_MAX } from '../runner/stage.ts';
 import type { Server, Stage } from '../runner/stage.ts';
 import { inParallel, until } from '../runner/timing.ts';
 
-const IMAGE = 'node:24-slim';
+const IMAGE = 'node:26-slim';
 
 /** A running node. */
 export interface StoreNode extends Server {

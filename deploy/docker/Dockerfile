@@ -1,20 +1,20 @@
 # One Queen TS node, and the command `queen-ts`. Build from the root of the repository.
 
 # Only what decides the dependencies, so that a change of the source installs nothing again.
-FROM node:24 AS manifests
+FROM node:26 AS manifests
 WORKDIR /source
 COPY . .
 RUN mkdir /manifests && \
     cp --parents .npmrc package*.json */package.json packages/*/package.json /manifests && \
     cd /manifests && npm pkg delete scripts
 
-FROM node:24 AS dependencies
+FROM node:26 AS dependencies
 WORKDIR /app
 COPY --from=manifests /manifests .
 # The versions of the lock file, without what the package has bundled. The native modules are prebuilt.
 RUN npm pkg delete workspaces devDependencies && npm install --ignore-scripts
 
-FROM node:24 AS tools
+FROM node:26 AS tools
 WORKDIR /build
 COPY --from=manifests /manifests .
 RUN npm ci
@@ -23,7 +23,7 @@ FROM tools AS build
 COPY . .
 RUN npm pack --loglevel=warn && mkdir /app && tar -xzf queen-ts-*.tgz -C /app --strip-components=1
 
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production \
     QUEEN_RAFT_DIR=/data/node \
     QUEEN_LOG_JSON=true

@@ -2,13 +2,11 @@
 // modules (ADR 0023). There are two because `main.ts` listens for signals before it loads the rest.
 // Worker threads get a bundle of their own, so that a node without them loads nothing more.
 
-import { join } from 'node:path';
 import { defineConfig } from 'rolldown';
 import type { BuildOptions } from 'rolldown';
 import { constantBindings } from './build/constant-bindings.ts';
 import { plainFields } from './build/plain-fields.ts';
 
-const STAND_INS = join(import.meta.dirname, 'src/process/stand-ins.ts');
 const PLANNER = /cluster[\\/]src[\\/]planning[\\/]plan-loop\.ts$/;
 
 /** Stack traces show the chunk that has the engine, which would be named after any one of its modules. */
@@ -23,13 +21,7 @@ export const BUNDLE_OPTIONS = {
   resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
   // These look for files beside their own. The root package.json lists them as its dependencies.
   external: ['@node-rs/crc32', 'level', 'lz4-napi', 'pino', 'snappy'],
-  transform: {
-    target: 'node20',
-    inject: {
-      'Promise.withResolvers': [STAND_INS, 'withResolvers'],
-      'Map.groupBy': [STAND_INS, 'groupBy'],
-    },
-  },
+  transform: { target: 'node26' },
   output: {
     chunkFileNames: (chunk) => `${chunkNameOf(chunk)}.js`,
     comments: { jsdoc: false },

@@ -3,7 +3,7 @@
 
 import { caseCount } from '@queen-ts/base/testing';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { testSeed } from '../support/seeds.ts';
 import { sequences } from './operations.ts';

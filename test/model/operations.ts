@@ -1,7 +1,7 @@
 // What a random sequence is made of: small numbers that are read against the state at hand, so that
 // every sequence makes sense and stays a sequence of the same kind when it shrinks.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CLUSTER_VERSION_MAX, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { QueueOptionsPatch } from '@queen-ts/protocol';
 import { AWKWARD_TEXTS, BROKER_TEXTS } from '../support/awkward-texts.ts';

@@ -2,7 +2,7 @@
 // to try others, MODEL_SEQUENCES to search longer.
 
 import { caseCount } from '@queen-ts/base/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { testSeed } from '../support/seeds.ts';
 import { HistoryRun } from './pop-mode/run-history.ts';

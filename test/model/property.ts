@@ -1,7 +1,7 @@
 // The property: the engine behaves like the model on every sequence. A failure shows the shortest
 // sequence found, as what happened and as a literal for the regression tests.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sequences } from './operations.ts';
 import type { Sequence } from './operations.ts';
 import { SequenceRun } from './run-sequence.ts';

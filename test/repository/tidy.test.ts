@@ -41,9 +41,6 @@ const DIRECT_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
 /** What only a package's tests and their fixtures may import. */
 const TEST_DEPENDENCIES: Readonly<Record<string, string>> = { cluster: '@queen-ts/storage' };
 
-/** What a workspace runs on without the stand-ins of the published bundles. */
-const NODE_RANGE = '>=22.12';
-
 interface Manifest {
   engines?: { node?: string };
   dependencies?: Record<string, string>;
@@ -146,11 +143,10 @@ describe('every package', () => {
   });
 
   it('asks for the same Node as the root and every other', () => {
-    // The client and the commands run on the user's own Node, which may be older than the broker's.
-    const ofBroker = packages.filter((name) => name !== 'client' && name !== 'cli');
-    const manifests = ofBroker.map((name) => `packages/${name}/package.json`);
+    const { engines } = JSON.parse(read('package.json')) as Manifest;
+    const manifests = packages.map((name) => `packages/${name}/package.json`);
     const other = manifests.filter(
-      (file) => (JSON.parse(read(file)) as Manifest).engines?.node !== NODE_RANGE,
+      (file) => (JSON.parse(read(file)) as Manifest).engines?.node !== engines!.node,
     );
     expect(other).toEqual([]);
   });

@@ -1,4 +1,4 @@
-// The entry point of @queen-ts/cli. It runs on Node 20, as the executable does.
+// The entry point of @queen-ts/cli.
 
 export { processStreams } from './process-streams.ts';
 export { runCli } from './program.ts';

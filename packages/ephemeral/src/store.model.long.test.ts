@@ -2,7 +2,7 @@
 
 import { EPHEMERAL_ACK, EPHEMERAL_OUTCOMES } from '@queen-ts/protocol';
 import type { SentEphemeralOptions } from '@queen-ts/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EphemeralStore } from './store.ts';
 import { textsIn, pushOf, storeLimits } from './testing.ts';

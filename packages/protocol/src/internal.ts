@@ -68,7 +68,6 @@ export {
 } from './block/message-headers.ts';
 export type { CursorsCompleteEffect, CursorsLeaseEffect } from './entry/effects.ts';
 export { HEADERS_PREFIX_SIZE, isHeaderName, putHeadersPrefix } from './block/message-headers.ts';
-export { readZstdHeader, skipZstdBlock } from './binary/zstd-frame.ts';
 export { NAME_ROW, NameTable } from './input/name-table.ts';
 export { PushColumns } from './messaging/push/push-columns.ts';
 export type {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { describeMembership } from './describe.ts';
 import { ADDRESS_SIZE_BYTES_MAX, decodeMembership, encodeMembership } from './membership-codec.ts';

@@ -2,7 +2,7 @@
 
 import { ROW, RowList } from '@queen-ts/base/internal';
 import { forAll, listOf, uint, UINT } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import * as checkpoint from './checkpoint/checkpoint-file.ts';

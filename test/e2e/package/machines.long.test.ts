@@ -1,7 +1,6 @@
-// The installed package on machines unlike this one: other core counts, memory, file limits, versions of
-// Node, time zones and IPv6. No test here sets what the broker would choose by itself.
+// The installed package on machines unlike this one: other core counts, memory, file limits,
+// time zones and IPv6. No test here sets what the broker would choose by itself.
 
-import { randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -11,8 +10,7 @@ import { runSuite } from '../../conformance/run-suite.ts';
 import { SECTIONS } from '../../conformance/sections/index.ts';
 import { eventually } from '../../support/eventually.ts';
 import { expectCompressedBatches } from './compressed-batches.ts';
-import { installNode } from './nodes.ts';
-import { INSTALL_MS_MAX, pathWith, Project, ROOT } from './project.ts';
+import { INSTALL_MS_MAX, Project, ROOT } from './project.ts';
 
 const SERVE = ['npx', '--no', 'queen-ts', 'serve'];
 const KEY = { QUEEN_ENCRYPTION_KEY: '5a'.repeat(32) };
@@ -22,20 +20,17 @@ const HAS_IPV6 = Object.values(networkInterfaces())
   .some(({ address }) => address === '::1');
 
 let project;
-const nodes = {};
 
 beforeAll(async () => {
   project = await Project.create();
   await project.install(await project.tarball());
   await project.addPrograms();
-  for (const major of [20, 22, 24]) nodes[major] = await installNode(project, major);
 }, INSTALL_MS_MAX);
 
 afterAll(() => project.dispose());
 
-function machine({ node = 24, cores = 2, gib = 16 }) {
+function machine({ cores = 2, gib = 16 }) {
   return {
-    PATH: pathWith(nodes[node]),
     NODE_OPTIONS: `--require ${JSON.stringify(join(project.path, 'machine.cjs'))}`,
     MACHINE_CORES: String(cores),
     MACHINE_GIB: String(gib),
@@ -63,12 +58,10 @@ async function expectConformance({ url }) {
 
 describe("the README's commands", () => {
   it.each([
-    { node: 24, cores: 1, workers: 0 },
-    { node: 24, cores: 2, workers: 0 },
-    { node: 24, cores: 8, workers: 6 },
-    { node: 22, cores: 8, workers: 6 },
-    { node: 20, cores: 8, workers: 0 },
-  ])('run on Node $node with $cores cores', async ({ workers, ...facts }) => {
+    { cores: 1, workers: 0 },
+    { cores: 2, workers: 0 },
+    { cores: 8, workers: 6 },
+  ])('run with $cores cores', async ({ workers, ...facts }) => {
     const env = machine(facts);
     const broker = await project.serve(['npx', '--no', 'queen-ts', 'dev'], env);
     expect(await workersOf(broker)).toBe(IS_LINUX ? workers : 0);
@@ -101,12 +94,11 @@ describe('queen-ts serve', () => {
     await stop(broker);
   });
 
-  it('passes conformance on the oldest Node, far from UTC, and says what it turned off', async () => {
+  it('passes conformance far from UTC, in another locale', async () => {
     const place = { TZ: 'Pacific/Kiritimati', LC_ALL: 'tr_TR.UTF-8' };
-    const env = { ...machine({ node: 20, cores: 8 }), ...place, ...KEY };
+    const env = { ...machine({ cores: 8 }), ...place, ...KEY };
     const broker = await project.serve(SERVE, env);
     await expectConformance(broker);
-    expect(broker.output.stdout).toMatch(/no HTTP worker threads.*no compression/s);
     await stop(broker);
   });
 
@@ -131,43 +123,11 @@ describe('queen-ts serve', () => {
   });
 });
 
-describe('each version of Node', () => {
-  it.each([20, 22, 24])(
-    '%i runs embedded and test brokers, imported and required',
-    async (node) => {
-      const cwd = join(project.path, `node-${node}`);
-      await project.run(['mkdir', cwd]);
-      for (const program of ['../in-process.mjs', '../required.cjs']) {
-        const { output, ended } = project.start(['node', program], { cwd, env: machine({ node }) });
-        expect({ code: await ended, ...output }).toEqual({ code: 0, stdout: 'done\n', stderr: '' });
-      }
-    },
-  );
-
-  it.each([20, 24])('%i takes Snappy and LZ4 on the Kafka port', (node) =>
-    expectCompressedBatches(project, machine({ node })),
-  );
-
-  it('reads the data and the backups that the others wrote', async () => {
-    const QUEEN_RAFT_DIR = join(project.scratch, 'shared-data');
-    const backup = join(project.scratch, 'shared.backup');
-    const written = [];
-    for (const [turn, node] of [24, 20, 22, 20, 24].entries()) {
-      const env = machine({ node });
-      const cli = (...args) => project.run(['node_modules/.bin/queen-ts', ...args], { env });
-      if (turn > 0) await cli('backup', 'verify', backup);
-      const broker = await project.serve(SERVE, { ...env, QUEEN_RAFT_DIR });
-      // Large and repetitive, so that a Node with Zstandard compresses it.
-      const payloads = Array.from({ length: 50 }, () => randomBytes(8).toString('hex').repeat(100));
-      const items = payloads.map((payload) => ({ queue: 'shared', payload }));
-      await fetch(`${broker.url}/api/v1/push`, { method: 'POST', body: JSON.stringify({ items }) });
-      written.push(...payloads);
-      const pop = `${broker.url}/api/v1/pop/queue/shared?batch=1000&consumerGroup=turn-${turn}`;
-      const { messages } = await (await fetch(pop)).json();
-      expect(messages.map(({ data }) => data)).toEqual(written);
-      await cli('backup', 'create', backup, '--url', broker.url);
-      await stop(broker);
-      expect(broker.output.stderr).not.toMatch(/flag/);
-    }
-  });
+it('runs embedded and test brokers, imported and required', async () => {
+  for (const program of ['in-process.mjs', 'required.cjs']) {
+    const { output, ended } = project.start(['node', program], { env: machine({}) });
+    expect({ code: await ended, ...output }).toEqual({ code: 0, stdout: 'done\n', stderr: '' });
+  }
 });
+
+it('takes Snappy and LZ4 on the Kafka port', () => expectCompressedBatches(project, machine({})));

@@ -35,13 +35,8 @@ const MACHINE_ENV = {
   npm_config_update_notifier: 'false',
 };
 
-/** The `PATH` of a shell on this machine, with `folder` in front. */
-export function pathWith(folder: string): string {
-  return `${folder}${delimiter}${MACHINE_ENV.PATH}`;
-}
-
 /** Returns a folder that `build` has filled, and that the test files of this run share. */
-export function oncePerRun(
+function oncePerRun(
   name: string,
   build: (folder: string) => Promise<unknown>,
 ): Promise<string> {

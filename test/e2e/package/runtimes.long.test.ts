@@ -9,7 +9,7 @@ import { eventually } from '../../support/eventually.ts';
 import { useBroker } from '../../support/use-broker.ts';
 import { INSTALL_MS_MAX, Project, ROOT } from './project.ts';
 
-const RUNTIMES = { bun: '1.5.0', deno: '2.9.6', workerd: '1.20261217.1' };
+const RUNTIMES = { bun: '1.5.0', deno: '2.9.10', workerd: '1.20270101.1' };
 const OFFLINE = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
 
 const broker = useBroker();

@@ -14,9 +14,9 @@ import { INSTALL_MS_MAX, Project, ROOT } from './project.ts';
 const BIN = 'node_modules/.bin/queen-ts';
 
 /** Makes any Node report the version of one that is too old for the broker. */
-const AS_NODE_18 = [
+const AS_NODE_24 = [
   '--import',
-  "data:text/javascript,Object.defineProperty(process.versions,'node',{value:'18.20.8'})",
+  "data:text/javascript,Object.defineProperty(process.versions,'node',{value:'24.21.0'})",
 ];
 
 let project: Project;
@@ -34,9 +34,15 @@ describe('the installed tarball', () => {
   itWorksWhenInstalled(() => project);
 
   it('explains that the in-process brokers need a newer Node', async () => {
-    const { output, ended } = project.start(['node', ...AS_NODE_18, 'in-process.mjs']);
+    const { output, ended } = project.start(['node', ...AS_NODE_24, 'in-process.mjs']);
     expect(await ended).toBe(1);
-    expect(output.stderr).toMatch(/startBroker\(\) needs Node.js 20.19 or newer/);
+    expect(output.stderr).toMatch(/startBroker\(\) needs Node.js 26 or newer/);
+  });
+
+  it('explains that the executable needs a newer Node', async () => {
+    const { output, ended } = project.start(['node', ...AS_NODE_24, BIN, 'serve']);
+    expect(await ended).toBe(1);
+    expect(output.stderr).toBe('queen-ts: needs Node.js 26 or newer, this is 24.21.0\n');
   });
 
   it('runs the examples of the embedding guide', async () => {

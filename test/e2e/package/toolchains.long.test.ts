@@ -3,14 +3,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { installNode } from './nodes.ts';
-import { INSTALL_MS_MAX, pathWith, Project, ROOT } from './project.ts';
+import { INSTALL_MS_MAX, Project, ROOT } from './project.ts';
 
 const TOOLS = [
-  'pnpm@12.30.1',
+  'pnpm@12.31.0',
   'yarn@1.22.22',
   'berry@npm:@yarnpkg/cli-dist@4.19.0',
-  'jest@29.7.0',
+  'jest@30.5.2',
   'typescript@5.9.3',
 ];
 
@@ -67,7 +66,6 @@ void main();
 let project;
 let tarball;
 let registry;
-let oldest;
 
 const tool = (path) => join(project.scratch, 'tools/node_modules', path);
 
@@ -75,16 +73,13 @@ beforeAll(async () => {
   project = await Project.create();
   tarball = await project.tarball();
   registry = (await project.run(['npm', 'config', 'get', 'registry'])).trim();
-  oldest = { PATH: pathWith(await installNode(project, 20)) };
   await project.run(['npm', 'install', '--prefix', join(project.scratch, 'tools'), ...TOOLS]);
-  await project.run(['npm', 'install', '--prefix', '.', '--engine-strict', tarball], {
-    env: oldest,
-  });
+  await project.run(['npm', 'install', '--prefix', '.', '--engine-strict', tarball]);
 }, INSTALL_MS_MAX);
 
 afterAll(() => project.dispose());
 
-describe('on the oldest Node', () => {
+describe('other tools', () => {
   async function newProject() {
     const other = await Project.create();
     onTestFinished(() => other.dispose());
@@ -98,17 +93,16 @@ describe('on the oldest Node', () => {
     ['Yarn 1', () => ['node', tool('yarn/bin/yarn.js'), 'add', '--registry', registry, tarball]],
   ])('%s installs a package that works', async (_, command) => {
     const other = await newProject();
-    await other.run(command(), { env: oldest });
-    expect(await other.run(['node', 'in-process.mjs'], { env: oldest })).toBe('done\n');
-    const broker = await other.serve(['node_modules/.bin/queen-ts', 'serve'], oldest);
-    expect(await other.run(['node', 'orders.mjs', broker.url], { env: oldest })).toBe('done\n');
+    await other.run(command());
+    expect(await other.run(['node', 'in-process.mjs'])).toBe('done\n');
+    const broker = await other.serve(['node_modules/.bin/queen-ts', 'serve']);
+    expect(await other.run(['node', 'orders.mjs', broker.url])).toBe('done\n');
   });
 
   it("Yarn 4 with Plug'n'Play installs a package that works", async () => {
     const other = await newProject();
     const yarn = ['node', tool('berry/bin/yarn.js')];
     const env = {
-      ...oldest,
       YARN_NPM_REGISTRY_SERVER: registry,
       YARN_ENABLE_TELEMETRY: '0',
       YARN_GLOBAL_FOLDER: join(other.scratch, 'yarn'),
@@ -125,7 +119,7 @@ describe('on the oldest Node', () => {
     const requires = IMPORTS.replaceAll(/import (.*) from (.*);/g, 'const $1 = require($2);');
     await writeFile(join(project.path, 'brokers.test.js'), requires + BROKER_TESTS);
     const jest = ['node', tool('jest/bin/jest.js'), '--no-watchman', 'brokers.test.js'];
-    const { output, ended } = project.start(jest, { env: oldest });
+    const { output, ended } = project.start(jest);
     expect(await ended, output.stderr).toBe(0);
     expect(output.stderr).toContain('2 passed, 2 total');
   });
@@ -133,7 +127,7 @@ describe('on the oldest Node', () => {
   it('Jest runs a worker on the test broker with fake timers from the start', async () => {
     await writeFile(join(project.path, 'timers.test.js'), FAKE_TIMER_TEST);
     const jest = ['node', tool('jest/bin/jest.js'), '--no-watchman', 'timers.test.js'];
-    const { output, ended } = project.start(jest, { env: oldest });
+    const { output, ended } = project.start(jest);
     expect(await ended, output.stderr).toBe(0);
   });
 
@@ -149,9 +143,9 @@ describe('on the oldest Node', () => {
     // The declarations themselves are checked once: it is most of the time.
     if (module !== 'commonjs') options.push('--skipLibCheck');
     const tsc = ['node', tool('typescript/bin/tsc'), ...options, `${module}.${extension}`];
-    expect(await project.run(tsc, { env: oldest })).toBe('');
+    expect(await project.run(tsc)).toBe('');
     const program = `${module}.${extension.replace('ts', 'js')}`;
-    const run = project.run(['node', program, `${program}.data`], { env: oldest });
+    const run = project.run(['node', program, `${program}.data`]);
     expect(await run).toBe('QueenError\n');
   });
 });

@@ -2,7 +2,6 @@
 // value that JSON.parse finds there.
 
 import { DONE, FAILED, JsonScanner } from '@queen-ts/protocol';
-import { readPlainly } from './plain-reader.ts';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -27,9 +26,7 @@ export class Comparison {
     }
     if (expected === undefined) return this.#refused(bytes);
     const start = scanner.skipSpace(0);
-    const what =
-      this.#compare(start, end, expected.value, '$') &&
-      this.#compare(start, end, readPlainly(STRICT.decode(bytes)), '$');
+    const what = this.#compare(start, end, expected.value, '$');
     return what === undefined ? { kind: 'accepted' } : { kind: 'different', what };
   }
 

@@ -3,7 +3,7 @@
 
 import { buildDocument } from '@queen-ts/server';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { startCli } from './fixture.ts';
 

@@ -1,7 +1,7 @@
 // Kafka records on their way through entity partitions: to workers, and back to Kafka consumers.
 
 import { ERROR, OFFSET_COMMIT } from '@queen-ts/kafka/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { HttpClient } from '../../support/http-client.ts';

@@ -3,7 +3,7 @@
 
 import { caseCount } from '@queen-ts/base/testing';
 import { Stream } from '@queen-ts/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { createTestFollower } from '@queen-ts/server/testing';
 

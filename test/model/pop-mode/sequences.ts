@@ -1,6 +1,6 @@
 // Random histories of a group in pop mode.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AWKWARD_TEXTS } from '../../support/awkward-texts.ts';
 import type { GroupOptions, Status } from './naive-group.ts';
 

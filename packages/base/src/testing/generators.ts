@@ -1,7 +1,7 @@
 // The parts of the generators that test codecs. A generator names every field of its type, so a new field fails the
 // type check, and then fails the round trip until the codec carries it.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Id128 } from '../index.ts';
 
 /** A generator for each field of `T`, including the optional ones. */

@@ -3,7 +3,7 @@
 import { forAll } from '@queen-ts/base/testing/generators';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { BROKER_ERROR, POP_OUTCOME } from '@queen-ts/protocol/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as snapshots from '../log-upkeep/snapshot-calls.ts';
 import * as calls from './calls/peer-calls.ts';

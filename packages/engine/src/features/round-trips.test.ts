@@ -3,7 +3,7 @@
 import { ByteWriter } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
 import { payloadOf } from '@queen-ts/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeMark, encodeMark } from '../state/erasure-marks.ts';
 import { decodeSurvivor, encodeSurvivor, placeKeyOf } from '../state/survivors.ts';

@@ -1,5 +1,5 @@
 import { randomBelow, SeededRng } from '@queen-ts/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type NameHash, NAME_INDEX_BYTES_MAX, NameIndex } from './name-index.ts';
 

@@ -1,6 +1,6 @@
 // Compares sorted sets of rows with plain lists.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { RowTrees } from './row-trees.ts';
 

@@ -2,7 +2,7 @@
 
 import { HEADER_LIMITS_DEFAULT, joinContent } from '@queen-ts/protocol';
 import { storedHeaders, withOriginalId } from '@queen-ts/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { recordsOf } from '../testing/batches.ts';
 import { BatchWriter } from './batch-writer.ts';

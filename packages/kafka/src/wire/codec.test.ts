@@ -1,7 +1,7 @@
 // Kafka's messages against bytes that were worked out by hand, and in every offered version.
 
 import { ByteWriter, CodecError } from '@queen-ts/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { METADATA } from './apis/cluster.ts';
 import { API_VERSIONS } from './apis/connection.ts';

@@ -36,7 +36,7 @@ export function skipZstdBlocks(reader: ByteReader, { hasChecksum }: ZstdHeader):
 }
 
 /** Moves past one block, and returns whether it is the last. Throws CodecError when it is truncated. */
-export function skipZstdBlock(reader: ByteReader): boolean {
+function skipZstdBlock(reader: ByteReader): boolean {
   const header = reader.u16() | (reader.u8() << 16);
   reader.skip(((header >> 1) & 3) === RLE_BLOCK ? 1 : header >> 3);
   return (header & 1) === 1;

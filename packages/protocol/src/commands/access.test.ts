@@ -1,6 +1,6 @@
 // Names of tenants, grants, and keys that keep tenants apart.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DEFAULT_TENANT } from '../limits.ts';
 import { accessKey, isGranted, splitTenantKey, tenantKey } from './access.ts';

@@ -2,7 +2,7 @@
 
 import { ByteWriter, Slab } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readStagedBatch, writeStagedBatch } from '../features/kafka-transactions/staged-batch.ts';
 import { ackOfItems, settleOfItems } from '../messaging/pop-mode/settle-request.ts';

@@ -1,6 +1,6 @@
 import { CodecError } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Effect } from '../commands/unions.ts';
 import { CORE_EFFECTS } from '../testing/effects.ts';

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr/pack';
 import { describe, expect, test } from 'vitest';
 import { field } from './field.ts';

@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { forAll, uint, UINT } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { partitionIdText } from '../commands/partition-id.ts';
 import { JsonWriter } from './json-writer.ts';

@@ -14,7 +14,7 @@ import {
   U32,
   UINT,
 } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ID_WORDS } from '../commands/commands.ts';
 import type { AckCommand, PushCommand } from '../commands/commands.ts';
 import type { JobReport } from '../features/jobs/convention.ts';

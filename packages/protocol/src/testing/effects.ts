@@ -14,7 +14,7 @@ import {
   UINT,
 } from '@queen-ts/base/testing/generators';
 import type { FieldsOf, KindsOf } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EFFECT, EXIT, SUBSCRIPTION_START, SUSPENDED_US, ZERO_ID } from '../entry/effects.ts';
 import type {
   Consumption,

@@ -13,7 +13,7 @@ import {
   U32,
   UINT,
 } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { BlockSpan, Claim, ClaimedHandouts, PopOutcome } from '../commands/outcomes.ts';
 import { BrokerError, ERRORS } from '../errors.ts';
 import type { ErrorCode } from '../errors.ts';

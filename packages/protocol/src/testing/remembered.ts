@@ -14,7 +14,7 @@ import {
   U32,
   UINT,
 } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { EndedDeliveries } from '../commands/admin-commands.ts';
 import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../commands/commands.ts';
 import type { AckCommand, PushCommand } from '../commands/commands.ts';

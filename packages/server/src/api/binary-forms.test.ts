@@ -21,7 +21,7 @@ import {
 } from '@queen-ts/protocol';
 import { POP_OUTCOME } from '@queen-ts/protocol/testing';
 import { createInflater } from '@queen-ts/storage';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { zstdCompressSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { SDK_ITEMS } from './testing/sdk-items.ts';

@@ -1,7 +1,7 @@
 // The schemas of hot bodies against the parsers that really read them: what one takes, the other takes,
 // once values have the types that their spelling stands for.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   CONFIGURED_QUEUE_DEFAULTS,
   DEFAULT_TENANT,

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { NODE_VERSION_MIN, nodeVersionProblem } from './node-version.ts';
 
-test.each(['20.18.3', '18.20.8', '0.12.7'])('%s is too old', (version) => {
-  expect(nodeVersionProblem(version)).toBe(`needs Node.js 20.19 or newer, this is ${version}`);
+test.each(['25.9.0', '24.21.0', '0.12.7'])('%s is too old', (version) => {
+  expect(nodeVersionProblem(version)).toBe(`needs Node.js 26 or newer, this is ${version}`);
 });
 
-test.each(['20.19.0', '22.13.1', '24.0.0', '100.1.0'])('%s is new enough', (version) => {
+test.each(['26.0.0', '26.15.1', '100.1.0'])('%s is new enough', (version) => {
   expect(nodeVersionProblem(version)).toBeUndefined();
 });
 

@@ -4,7 +4,6 @@
 import { HistoryConflictError } from '@queen-ts/cluster';
 import { StorageError } from '@queen-ts/storage';
 import { channel } from 'node:diagnostics_channel';
-import zlib from 'node:zlib';
 import type { Logger } from 'pino';
 import { readConfig } from '../config/config.ts';
 import type { Config } from '../config/config.ts';
@@ -101,11 +100,6 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
     log.warn(
       `JWT_SECRET can be guessed from a token: use at least ${SECRET_BYTES_MIN} random bytes`,
     );
-  }
-  if (!('zstdCompressSync' in zlib)) {
-    const message =
-      'no compression: the log takes more disk space. It needs Node.js 22.15 or newer';
-    log.info({ node: process.versions.node }, message);
   }
   const { used, meant } = readDataDirectory(process.env);
   if (used !== meant) {

@@ -165,8 +165,8 @@ async function usableWorkerCount(config: Config, log: Logger): Promise<number> {
   if (config.httpWorkers === 0 || (await canSharePort(config.bindAddress)))
     return config.httpWorkers;
   log.info(
-    { node: process.versions.node, platform: process.platform },
-    'no HTTP worker threads: they need SO_REUSEPORT, which Node.js 22.12 or newer has on Linux',
+    { platform: process.platform },
+    'no HTTP worker threads: they need SO_REUSEPORT, which spreads connections only on Linux',
   );
   return 0;
 }

@@ -2,11 +2,7 @@
 
 import { provideAllocator } from '@queen-ts/base/internal';
 import { createHook } from 'node:async_hooks';
-import type { HookCallbacks } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
-
-/** The V8 of Node 20 lacks a flag, and would print an error. */
-const IS_OLD_V8 = Number.parseInt(process.versions.v8, 10) < 12;
 
 /** Tunes the process. An embedded broker leaves that to its host. */
 export function tuneRuntime(): void {
@@ -14,7 +10,7 @@ export function tuneRuntime(): void {
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=2000');
   setFlagsFromString('--max-inlined-bytecode-size-small=70');
   // With the default of 3,000, code that runs once for a request or an entry is still being compiled after minutes.
-  if (!IS_OLD_V8) setFlagsFromString('--invocation-count-for-turbofan=1000');
+  setFlagsFromString('--invocation-count-for-turbofan=1000');
   // V8 would not record a function's first calls. The second queue or checkpoint would then discard most optimized code.
   setFlagsFromString('--no-lazy-feedback-allocation');
 }
@@ -40,7 +36,6 @@ export function tuneHttpThread(): void {
  * hidden classes, and from then on builds each of them in its runtime. Node makes five for a request.
  */
 function keepTickShape(): void {
-  if (!canHookWithoutPromises()) return;
   const init = (_id: number, _type: string, _trigger: number, value: object): void => {
     Object.defineProperty(globalThis, Symbol('tick'), { value });
     // Its ids may be stored as small integers, and the first one that is a float would replace the hidden class.
@@ -48,17 +43,8 @@ function keepTickShape(): void {
     for (const key of Reflect.ownKeys(value)) Reflect.set(value, key, null);
     Object.assign(value, fields);
   };
-  const hook = createHook({ init, trackPromises: false } as HookCallbacks).enable();
+  // A hook on promises would make every later `await` slower.
+  const hook = createHook({ init, trackPromises: false }).enable();
   process.nextTick(() => {});
   hook.disable();
-}
-
-/** A hook on promises makes every later `await` slower. A Node that knows the option refuses a wrong value. */
-function canHookWithoutPromises(): boolean {
-  try {
-    createHook({ trackPromises: 0 } as HookCallbacks);
-    return false;
-  } catch {
-    return true;
-  }
 }

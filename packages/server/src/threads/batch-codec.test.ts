@@ -2,7 +2,7 @@ import { SharedRing } from '@queen-ts/base/internal';
 import { forAll } from '@queen-ts/base/testing/generators';
 import { packPop, unpackPop } from '@queen-ts/protocol/internal';
 import { POP_OUTCOME } from '@queen-ts/protocol/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BatchReader, BatchWriter, JoinedBytes } from './batch-codec.ts';
 

@@ -1,7 +1,7 @@
 // One end of the link between the core thread and a worker. Messages keep their order, and those of one
 // turn of the event loop travel as one batch. What is in flight is bounded by the budgets of its requests.
 
-import type { MessagePort } from 'node:worker_threads';
+import type { Transferable } from 'node:worker_threads';
 import { BatchReader, BatchWriter } from './batch-codec.ts';
 import type { Batch } from './batch-codec.ts';
 import type { Rings } from './rings.ts';
@@ -10,7 +10,8 @@ import type { Rings } from './rings.ts';
 const BATCH_BYTES_MAX = 256 * 1024;
 
 /** A `Worker`, or its `parentPort`. */
-interface Port extends Pick<MessagePort, 'postMessage'> {
+interface Port {
+  postMessage(batch: Batch, transfer: Transferable[]): void;
   on(event: 'message', listener: (batch: Batch) => void): unknown;
 }
 

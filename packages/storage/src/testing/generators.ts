@@ -11,7 +11,7 @@ import {
   UINT,
 } from '@queen-ts/base/testing/generators';
 import type { CheckpointMeta, LogPosition } from '@queen-ts/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type {
   AttachmentReference,

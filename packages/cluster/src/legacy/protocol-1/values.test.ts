@@ -1,7 +1,7 @@
 // Values that members send each other.
 
 import { CodecError } from '@queen-ts/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MEMBER_NAMES } from './member-names.ts';
 import { decodeValue, encodeValue } from './values.ts';

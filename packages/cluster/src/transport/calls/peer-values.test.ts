@@ -1,7 +1,7 @@
 // The MessagePack values of peer calls.
 
 import { CodecError } from '@queen-ts/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PREDEFINED_RECORDS } from './peer-records.ts';
 import { decodeValue, encodeValue } from './peer-values.ts';

@@ -3,7 +3,7 @@
 import { ByteReader, CodecError } from '@queen-ts/base';
 import { channelOf, membershipOf, toNodeId } from '@queen-ts/raft';
 import type { AppendMessage, Message } from '@queen-ts/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeMessage, encodeMessage, splitAppend } from './message-codec.ts';
 import { PeerProtocolError } from '../frames/peer-protocol-error.ts';

@@ -3,7 +3,7 @@
 import { SeededRng } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
 import { toNodeId } from '@queen-ts/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FRAME_HEADER_SIZE, FRAME_KIND, readFrameHeader } from '../frames/frame.ts';
 import type { FrameKind } from '../frames/frame.ts';

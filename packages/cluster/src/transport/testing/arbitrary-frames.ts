@@ -14,7 +14,7 @@ import {
 } from '@queen-ts/base/testing/generators';
 import type { KindsOf } from '@queen-ts/base/testing/generators';
 import type { LogPosition } from '@queen-ts/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SNAPSHOT_STATUSES } from '../../log-upkeep/snapshot-calls.ts';
 import type { SnapshotCall, SnapshotResponse } from '../../log-upkeep/snapshot-calls.ts';
 import type { RequestFrame, ResponseFrame } from '../codecs/request-codec.ts';

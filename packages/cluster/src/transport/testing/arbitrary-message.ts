@@ -5,7 +5,7 @@ import { fixed, POSITIVE, recordOf, U32, UINT } from '@queen-ts/base/testing/gen
 import type { KindsOf } from '@queen-ts/base/testing/generators';
 import { membershipOf, toNodeId } from '@queen-ts/raft';
 import type { AppendMessage, Entry, Member, Message, NodeId, SnapshotMeta } from '@queen-ts/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** The connection that the messages belong to. */
 export const PARTIES = { from: toNodeId(2), to: toNodeId(1), incarnation: 77 };

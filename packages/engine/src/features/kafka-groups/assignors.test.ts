@@ -1,6 +1,6 @@
 // The assignors: complete, balanced and sticky.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assign } from './assignors.ts';
 import { laneIn, partitionOf, without } from './partitions.ts';

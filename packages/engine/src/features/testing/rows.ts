@@ -16,7 +16,7 @@ import {
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { JOB_STATES, MISSED_POLICIES, POOL_LIMITS } from '@queen-ts/protocol/internal';
 import type { ScheduleRow } from '@queen-ts/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Mark } from '../../state/erasure-marks.ts';
 import type { Survivor } from '../../state/survivors.ts';
 import type { Job, JobPlace } from '../jobs/records/record.ts';

@@ -1,7 +1,7 @@
 // Checks redrives to the failed group against a model: every group gets exactly its own messages.
 
 import { clusterVersionOf, CONSUMPTION } from '@queen-ts/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
 import { readTotals } from '../../inspect/totals/queries.ts';

@@ -2,7 +2,7 @@
 
 import { SEALING } from '@queen-ts/protocol';
 import { prebuildPush, withItemResults } from '@queen-ts/protocol/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { pushCommand } from '../../testing/commands.ts';
 import { EngineDriver } from '../../testing/driver.ts';

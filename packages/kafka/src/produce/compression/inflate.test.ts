@@ -4,7 +4,7 @@ import { SeededRng } from '@queen-ts/base';
 import { compressSync as lz4Block } from 'lz4-napi';
 import zlib from 'node:zlib';
 import { compressSync as snappyBlock } from 'snappy';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ERROR } from '../../wire/error-codes.ts';
 import { BatchError } from '../batch-error.ts';
 import { STEP_BYTES } from '../steps.ts';
@@ -52,11 +52,8 @@ function oneLz4Block(content: Buffer, header = '04224d18 60 70 73'): Buffer {
 }
 
 const repeated = (count: number) => Buffer.concat(Array(count).fill(TEXT));
-const { zstdDecompressSync } = zlib;
-afterEach(() => void Object.assign(zlib, { zstdDecompressSync }));
 
 async function run(name: string, input: Uint8Array, sizeMax = 2 ** 24) {
-  if (name === 'zstd in JavaScript') Object.assign(zlib, { zstdDecompressSync: undefined });
   const output = new Output();
   output.reset(sizeMax);
   const steps = inflate(CODECS.indexOf(name.split(' ')[0] as 'zstd'), input, output);
@@ -77,7 +74,6 @@ describe.each([
   ['lz4', lz4Frame],
   ['lz4 in one block', (count: number) => oneLz4Block(repeated(count))],
   ['zstd', (count: number) => zlib.zstdCompressSync(repeated(count), UNSIZED)],
-  ['zstd in JavaScript', (count: number) => zlib.zstdCompressSync(repeated(count), UNSIZED)],
 ])('%s', (name, compressed) => {
   it.each([1, 2000])('reads %i times the text up to the limit, and not past it', async (count) => {
     const input = compressed(count);
@@ -156,7 +152,7 @@ it('refuses a codec whose library cannot be loaded, and tries to load it only on
   }
 });
 
-it('stops the JavaScript decoder in a block that would yield gigabytes', async () => {
+it('refuses a Zstandard block that would yield gigabytes', async () => {
   const endless = hex('28b52ffd2040 4d0000 00ffffff5400003401');
-  await expect(run('zstd in JavaScript', endless)).rejects.toBeInstanceOf(BatchError);
+  await expect(run('zstd', endless)).rejects.toBeInstanceOf(BatchError);
 });

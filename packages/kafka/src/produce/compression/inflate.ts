@@ -13,7 +13,6 @@ import { inflateLz4 } from './lz4.ts';
 import { InflatesBeyond } from './output.ts';
 import type { Output } from './output.ts';
 import { inflateSnappy } from './snappy.ts';
-import { inflateZstdInJavaScript } from './zstd-in-javascript.ts';
 
 /** The codecs, by the number that a batch's attributes hold. */
 export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
@@ -47,12 +46,11 @@ export function* inflate(codec: number, input: Uint8Array, output: Output): Step
     if (name === 'gzip') {
       return yield* inflateNatively({ sync: zlib.gunzipSync, async: zlib.gunzip }, input, output);
     }
-    if (name === 'zstd' && typeof zlib.zstdDecompressSync === 'function') {
+    if (name === 'zstd') {
       const native = { sync: zlib.zstdDecompressSync, async: zlib.zstdDecompress };
       return yield* inflateNatively(native, input, output);
     }
-    if (name === 'zstd') yield* inflateZstdInJavaScript(input, output);
-    else yield* (name === 'snappy' ? inflateSnappy : inflateLz4)(input, output);
+    yield* (name === 'snappy' ? inflateSnappy : inflateLz4)(input, output);
     return output.written();
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;

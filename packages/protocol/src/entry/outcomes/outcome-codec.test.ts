@@ -1,6 +1,6 @@
 import { ByteWriter } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { CLUSTER_VERSION_MAX } from '../../index.ts';

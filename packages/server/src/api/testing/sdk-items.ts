@@ -12,7 +12,7 @@ import {
   UINT,
 } from '@queen-ts/base/testing/generators';
 import type { Item } from '@queen-ts/client/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Most requests must have none of the fields that rule out the binary forms. */
 function rarely<T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> {

@@ -15,7 +15,7 @@ const KEY_SEGMENT = 4;
 export function timerSettings({ config }: HotEdge): TimerSettings {
   const { headerLimits, timerLimits } = config;
   // Node has Zstandard from 22.15 on.
-  return { headerLimits, timerLimits, unzstd: 'zstdDecompressSync' in zlib ? unzstd : undefined };
+  return { headerLimits, timerLimits, unzstd };
 }
 
 /** The queue of the path. Throws `timers_bad_request`. */

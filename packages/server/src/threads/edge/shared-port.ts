@@ -4,22 +4,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, ListenOptions, Server } from 'node:net';
 
-/**
- * Whether the system can spread the connections of one port over several listeners. It takes two to find
- * out, because Node before 22.12 ignores `reusePort`.
- */
+/** Whether the system can spread the connections of one port over several listeners. */
 export async function canSharePort(host: string): Promise<boolean> {
-  const servers: Server[] = [];
   try {
-    const first = await listen({ host, port: 0, reusePort: true });
-    servers.push(first);
-    servers.push(await listen({ host, port: addressOf(first).port, reusePort: true }));
+    await once((await listen({ host, port: 0, reusePort: true })).close(), 'close');
     return true;
   } catch {
     // If the address is at fault, listening without workers reports that.
     return false;
-  } finally {
-    await Promise.all(servers.map((server) => once(server.close(), 'close')));
   }
 }
 

@@ -1,7 +1,7 @@
 import { constants, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { createInflater } from './inflater.ts';
-import { createZstd, DECODER_ONLY, ONE_SHOT } from './zstd.ts';
+import { createZstd, ONE_SHOT } from './zstd.ts';
 
 const CONTENT = Buffer.from(Array.from({ length: 40_000 }, (_, i) => `{"n":${i}}`).join());
 const UNSIZED = { params: { [constants.ZSTD_c_contentSizeFlag]: 0 } };
@@ -12,7 +12,6 @@ const ENDLESS = Buffer.from(['28b52ffd2040', '4d0000', '00ffffff5400003401'].joi
 describe.each([
   ['a reused context', createZstd()],
   ['the documented function', ONE_SHOT],
-  ['JavaScript', DECODER_ONLY],
 ])('inflating with %s', (_name, zstd) => {
   const inflate = createInflater(zstd);
 
@@ -32,7 +31,7 @@ describe.each([
       zstdCompressSync(Buffer.alloc(1 << 22, 7), UNSIZED),
       memory.subarray(0, 65),
     );
-    if (zstd !== DECODER_ONLY) expect(isAccepted).toBe(false);
+    expect(isAccepted).toBe(false);
     expect(memory.subarray(65).some((byte) => byte !== 0)).toBe(false);
     expect(inflate(zstdCompressSync('abc'), Buffer.alloc(4))).toBe(true);
   });

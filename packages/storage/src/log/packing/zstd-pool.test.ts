@@ -120,8 +120,3 @@ it('reports a failure only when no context reads the input any more', async () =
   slow.resolve(value);
   await expect(frames).rejects.toThrow('no memory');
 });
-
-it('has no contexts in a Node without Zstandard', () => {
-  vi.spyOn(zlib, 'createZstdCompress', 'get').mockReturnValue(undefined);
-  expect(createZstdPool(LEVEL.FAST)).toEqual([]);
-});

@@ -11,9 +11,8 @@ import type { Level } from './zstd.ts';
  */
 const CONTEXTS = 8;
 
-/** Returns the contexts of a pool. There are none if Node has no Zstandard. */
+/** Returns the contexts of a pool. */
 export function createZstdPool(level: Level): PooledZstd[] {
-  if (typeof zlib.createZstdCompress !== 'function') return [];
   return Array.from({ length: CONTEXTS }, () => new PooledZstd(level));
 }
 

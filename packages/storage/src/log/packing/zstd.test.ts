@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createZstd, DECODER_ONLY, LEVEL, ONE_SHOT } from './zstd.ts';
+import { createZstd, LEVEL, ONE_SHOT } from './zstd.ts';
 
 const TEXT = Buffer.from(
   JSON.stringify(Array.from({ length: 300 }, (_, n) => ({ n, of: 'item' }))),
@@ -11,13 +11,12 @@ function frameOf(zstd, content = TEXT) {
 }
 
 it('reuses its contexts in this version of Node', () => {
-  expect([ONE_SHOT, DECODER_ONLY]).not.toContain(createZstd());
+  expect(createZstd()).not.toBe(ONE_SHOT);
 });
 
 describe.each([
   ['reused contexts', createZstd()],
   ['documented functions', ONE_SHOT],
-  ['Node without Zstandard', DECODER_ONLY],
 ])('%s', (_, zstd) => {
   it('reads the frames of both compressors, also into a buffer of exactly their size', () => {
     for (const frame of [frameOf(createZstd()), frameOf(ONE_SHOT)]) {

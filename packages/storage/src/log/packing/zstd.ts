@@ -1,9 +1,7 @@
 // Zstandard for values of a few KiB. Node's one-shot functions create a stream and a context for each call, which
-// costs several times the compression itself, so one context of each kind is kept (ADR 0038). Node before 22.15
-// has no Zstandard: there nothing is compressed, and a JavaScript decoder reads what other members wrote.
+// costs several times the compression itself, so one context of each kind is kept (ADR 0038).
 
 import zlib from 'node:zlib';
-import { decompress as decompressInJavaScript } from 'fzstd';
 
 /**
  * How hard to compress. Negative levels leave literals without Huffman coding: a fifth more bytes, but half the time
@@ -34,16 +32,9 @@ type Transform = (input: Uint8Array, output: Uint8Array) => number | undefined;
 
 /** The fastest implementation that works in this version of Node. */
 export function createZstd(): Zstd {
-  if (typeof zlib.zstdCompressSync !== 'function') return DECODER_ONLY;
   const reusing = reusingContexts();
   return roundTrips(reusing) ? reusing : ONE_SHOT;
 }
-
-/** The implementation for Node without Zstandard. It can only decompress. */
-export const DECODER_ONLY: Zstd = {
-  compress: () => undefined,
-  decompress: (frame, target) => fitted(copyInto(decompressInJavaScript(frame), target)),
-};
 
 /** An implementation that uses only Node's documented one-shot functions. */
 export const ONE_SHOT: Zstd = {

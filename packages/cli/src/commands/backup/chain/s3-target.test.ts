@@ -67,7 +67,6 @@ class MockAws {
       ENDPOINT_URL_STS: this.url,
       CONFIG_FILE: join(this.folder, 'config'),
       SHARED_CREDENTIALS_FILE: join(this.folder, 'credentials'),
-      SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
       ...variables,
     };
     for (const [name, value] of Object.entries(all)) vi.stubEnv(`AWS_${name}`, value);

@@ -82,8 +82,6 @@ export function s3Target(url: string, env: CliContext['env']): BackupTarget {
 }
 
 function configOf(env: CliContext['env']): S3ClientConfig & { ignoreCache: boolean } {
-  // The warning is about later versions of the SDK, and users cannot change the bundled one.
-  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
   const variable = (...names: string[]): string | undefined =>
     names.map((name) => env[`AWS_${name}`]?.trim()).find(Boolean);
   const [accessKeyId, secretAccessKey, sessionToken] = [

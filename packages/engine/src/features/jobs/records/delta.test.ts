@@ -1,5 +1,5 @@
 import { forAll } from '@queen-ts/base/testing/generators';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { JOB } from '../../testing/rows.ts';
 import { decodeChange, encodeChange } from './delta.ts';

@@ -13,7 +13,7 @@ const SYNTAX = { mode: '5-or-6-parts' } as const;
 /** croner reads text with a colon as a single date, and with `+` may search for 150 ms without a result. */
 const CRON_CHARACTERS = /^[-\w*,/?#@ ]+$/;
 
-/** Abbreviations such as CST and IST have several meanings, and Node 20 reads no offsets. */
+/** Abbreviations such as CST and IST have several meanings, and an offset ignores summer time. */
 const ZONE_NAME = /^(?:UTC|GMT|[a-z]+(?:\/[-+\w]+)+)$/i;
 
 const LONGEST_MONTHS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
