@@ -1,4 +1,4 @@
-// The outbox of release 0.5.0 beside the current one: its tables, its writers and its relays.
+// The outbox of the last release beside the current one, and the migration of a table of 0.5.0.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -14,52 +14,64 @@ let released: Outbox;
 let ReleasedQueen;
 
 beforeAll(async () => {
-  const dist = join(await buildRelease('10a2a7fc'), 'packages/client/dist');
+  const dist = join(await buildRelease('400e2243'), 'packages/client/dist');
   const load = (path: string) => import(pathToFileURL(join(dist, path)).href);
   released = new (await load('outbox/index.js')).Outbox();
   ReleasedQueen = (await load('index.js')).Queen;
 }, 600_000);
 
-const start = () => startOutbox(postgres, { install: (pool) => released.install(pool) });
+/** The table of 0.5.0 differs only in this index. */
+async function start() {
+  const started = await startOutbox(postgres);
+  await started.pool.query('DROP INDEX queen_outbox_turns');
+  return started;
+}
 
-test.each(['before', 'after'])(
-  'writers and relays of both releases take turns %s the upgrade',
-  async (when) => {
-    const { relay, connect, pool, database, stored, left, forward } = await start();
-    if (when === 'after') await outbox.upgrade(database);
-    const queen = new ReleasedQueen({
-      url: 'http://127.0.0.1',
-      fetch: forward,
-      handleSignals: false,
-    });
-    onTestFinished(() => queen.close());
-    const starts = [() => released.relay({ queen, database }), () => relay()];
-    const client = await connect();
-    // Each release mends what the other has held.
-    await pool.query(
-      `INSERT INTO queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', '[]'), ('q', 'b', '1', '[]'), ('q', 'b', '2', null)`,
-    );
-    let running = await starts[0]!();
-    for (const round of range(4)) {
-      const next = await starts[(round + 1) % 2]!();
-      const rows = range(2000).map((i) => ({
-        queue: 'q',
-        partition: 'a',
-        payload: 2001 * round + i,
-      }));
-      await outbox.send(client, rows);
-      await released.send(client, 'q', 2001 * round + 2000, { partition: 'a' });
-      await eventually('progress', async () => (await outbox.status(pool)).pending < 1500, 30_000);
-      await running.close();
-      running = next;
-      await pool.query('UPDATE queen_outbox SET headers = null WHERE error IS NOT NULL');
-    }
-    await pool.query('UPDATE queen_outbox SET headers = null');
-    await left();
-    expect([await stored(), await stored('b')]).toEqual([range(4 * 2001), [0, 1, 2]]);
-    expect((await outbox.status(pool)).needsUpgrade).toBe(when === 'before');
-  },
-);
+test('writers and relays of both releases take turns', async () => {
+  const { relay, connect, pool, database, stored, left, forward } = await startOutbox(postgres, {
+    install: (it) => released.install(it),
+  });
+  const queen = new ReleasedQueen({
+    url: 'http://127.0.0.1',
+    fetch: forward,
+    handleSignals: false,
+  });
+  onTestFinished(() => queen.close());
+  const starts = [() => released.relay({ queen, database }), () => relay()];
+  const client = await connect();
+  // Each release mends what the other has held.
+  await pool.query(
+    `INSERT INTO queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', '[]'), ('q', 'b', '1', '[]'), ('q', 'b', '2', null)`,
+  );
+  let running = await starts[0]!();
+  for (const round of range(4)) {
+    const next = await starts[(round + 1) % 2]!();
+    const rows = range(2000).map((i) => ({
+      queue: 'q',
+      partition: 'a',
+      payload: 2001 * round + i,
+    }));
+    await outbox.send(client, rows);
+    await released.send(client, 'q', 2001 * round + 2000, { partition: 'a' });
+    await eventually('progress', async () => (await outbox.status(pool)).pending < 1500, 30_000);
+    await running.close();
+    running = next;
+    await pool.query('UPDATE queen_outbox SET headers = null WHERE error IS NOT NULL');
+  }
+  await pool.query('UPDATE queen_outbox SET headers = null');
+  await left();
+  expect([await stored(), await stored('b')]).toEqual([range(4 * 2001), [0, 1, 2]]);
+});
+
+test('a relay refuses a table of 0.5.0, and sends its rows after the upgrade', async () => {
+  const { relay, database, add, stored, left } = await start();
+  await add('a', 0, 1);
+  await expect(relay()).rejects.toThrow('run "queen-ts outbox upgrade"');
+  await outbox.upgrade(database);
+  await relay();
+  await left();
+  expect(await stored()).toEqual([0, 1]);
+});
 
 test('install() upgrades a small table, unless a transaction is writing to it', async () => {
   const { connect, pool } = await start();

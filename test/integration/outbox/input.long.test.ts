@@ -123,15 +123,9 @@ test("a URL's schema names the table, unless that has a schema of its own", asyn
   ]);
 });
 
-test('an outbox that has run outside the schema of its URL stays in use', async () => {
-  const { relay, database, add, left } = await startOutbox(postgres);
-  const url = `${database}?schema=app`;
-  await (await relay()).close();
-  await outbox.install(url);
-  await add('a', 0);
-  expect(await outbox.status(url)).toMatchObject({ pending: 1 });
-  await relay(undefined, { database: url });
-  await left();
+test('a relay refuses an outbox outside the schema of its URL', async () => {
+  const { relay, database } = await startOutbox(postgres);
+  await expect(relay(undefined, { database: `${database}?schema=app` })).rejects.toThrow('app');
 });
 
 test('a URL may have several hosts', async () => {

@@ -96,29 +96,6 @@ test('a long snapshot does not slow reads down, and rows that commit late keep t
   await left();
 });
 
-test('rows that a deposed relay of 0.5.0 releases during a long snapshot keep their place', async () => {
-  const { relay, pool, connect, add, left, stored } = await startOutbox(postgres);
-  const snapshot = await connect();
-  await snapshot.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM queen_outbox');
-  await add('a', 0, 1);
-  await pool.query(`UPDATE queen_outbox SET is_held = true;
-    UPDATE queen_outbox SET error = 'refused', retry_at = 'infinity' WHERE id = 1`);
-  await pool.query(fill(400_000));
-  await pool.query(`DELETE FROM queen_outbox WHERE queue = 'b'`);
-  const statements = vi.spyOn(Client.prototype, 'query');
-  onTestFinished(() => statements.mockRestore());
-  await relay();
-  await eventually('the floor', () =>
-    statements.mock.calls.some(([it]) => /bytes_before.*THEN 400003 ELSE 0/s.test(it)),
-  );
-  // That release checks no lease.
-  await pool.query(`UPDATE queen_outbox SET is_held = false, error = null;
-    INSERT INTO queen_outbox (queue, partition, payload) VALUES ('q', 'a', '2')`);
-  await left();
-  expect(await stored()).toEqual([0, 1, 2]);
-  await snapshot.query('COMMIT');
-});
-
 test('a silent connection is replaced, and its gauges disappear meanwhile', async () => {
   const { relay, add, left, stored, database } = await startOutbox(postgres);
   const { port } = await postgres();

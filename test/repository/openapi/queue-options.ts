@@ -39,7 +39,6 @@ export function renderTable(): string {
       {
         default: row.default ?? row.implied ?? offValueOf(row),
         values: row.values,
-        capability: row.since,
         clamp: row.clamp,
         needs: row.needs,
         mayRemove: row.mayRemove,
@@ -53,8 +52,6 @@ export function renderTable(): string {
 export interface QueueOptionRow {
   /** The value of a configured queue that does not set the option. It also gives the option's type. */
   readonly default: number | boolean | string | readonly number[] | null;
-  /** Turning the option on needs this capability. */
-  readonly capability?: string;
   /** The words that the option takes. */
   readonly values?: readonly string[];
   /** The broker stores the nearest bound for a value outside these. */

@@ -9,11 +9,8 @@ const ROWS = [{ queue: 'orders', group: 'billing' }];
 const mark = (listFlowControls) => withPaused({ admin: { listFlowControls } }, ROWS, (row) => row);
 const refusing = (code, status) => () => Promise.reject(new QueenError(code, 'no', { status }));
 
-test.each([
-  ['no_such_route', 404],
-  ['forbidden', 403],
-])('an older broker that responds with %s has no pauses', async (code, status) => {
-  expect(await mark(refusing(code, status))).toEqual(ROWS);
+test('a token that may not list the pauses sees none', async () => {
+  expect(await mark(refusing('forbidden', 403))).toEqual(ROWS);
 });
 
 test('any other failure is passed on', async () => {

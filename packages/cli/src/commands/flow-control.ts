@@ -74,8 +74,7 @@ export async function fetchFlowControls(queen: Queen, queue?: string): Promise<F
   try {
     return await queen.admin.listFlowControls({ queue, limit: LISTED_MAX });
   } catch (error) {
-    if (error instanceof QueenError && (error.code === 'no_such_route' || error.status === 403))
-      return { items: [], truncated: false };
+    if (error instanceof QueenError && error.status === 403) return { items: [], truncated: false };
     throw error;
   }
 }

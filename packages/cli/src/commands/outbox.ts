@@ -131,9 +131,7 @@ async function showStatus(context: CliContext, options: Options): Promise<void> 
   ]);
   out.section(status.refusedRows, REFUSED_COLUMNS);
   if (status.needsUpgrade)
-    out.note(
-      'The table lacks an index, so a burst holds up all later rows. Run "queen-ts outbox upgrade".',
-    );
+    out.note('The table lacks an index, so relays refuse it. Run "queen-ts outbox upgrade".');
 }
 
 async function runRelay(

@@ -20,14 +20,6 @@ import { fetchQuotas, planQuota } from './quotas.ts';
 import type { TenantQuotas } from './quotas.ts';
 import { planSchedule } from './schedules.ts';
 
-/** The capability that a kind of object needs. */
-const CAPABILITIES: Partial<Record<Manifest['kind'], string>> = {
-  pool: 'pools',
-  schedule: 'schedules',
-  key: 'clientTokens',
-  quota: 'tenants',
-};
-
 /** What happened to one object, or would. */
 export interface Applied {
   readonly queue?: string;
@@ -70,7 +62,6 @@ export async function* applyAll(
     const plan = await atLine(it, planOf(it));
     if (plan.isNew || plan.changes.length > 0) {
       await atLine(it, plan.check());
-      await requireCapabilities(queen, it, plan);
     }
     plans.push(plan);
   }
@@ -100,18 +91,6 @@ function connectionsOf(plans: readonly Plan[]): object[] {
     if (it === undefined || (!isNew && changes.length === 0)) return [];
     return wasConnected || it.from || it.deadLetterNoticeQueue || sources.has(it.queue) ? [it] : [];
   });
-}
-
-async function requireCapabilities(
-  queen: Queen,
-  { kind, source, line }: Manifest,
-  { needs = [] }: Plan,
-): Promise<void> {
-  for (const [setting, capability] of [[`a ${kind}`, CAPABILITIES[kind]], ...needs]) {
-    if (capability === undefined || (await queen.admin.hasCapability(capability))) continue;
-    const remedy = 'upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION';
-    throw lineError(source, line, `${setting} needs the capability ${capability}: ${remedy}`);
-  }
 }
 
 /** Follows each queue's notices through the queues as they will be when its turn comes. */

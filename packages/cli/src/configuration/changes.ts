@@ -22,8 +22,6 @@ export interface Plan {
   readonly connections?: Connections | undefined;
   /** Whether the queue has a route, readers or notices before the change. */
   readonly wasConnected?: boolean;
-  /** The capability that each changed setting needs. */
-  readonly needs?: Iterable<readonly [setting: string, capability: string]>;
   /** Throws if the broker would refuse the requests. */
   readonly check: () => Promise<unknown>;
   readonly execute: () => Promise<unknown>;
@@ -52,12 +50,12 @@ export function present<T extends object>(fields: T): Partial<T> | undefined {
   return entries.length === 0 ? undefined : (Object.fromEntries(entries) as Partial<T>);
 }
 
-/** Has the broker check the values of an object. It is skipped before 0.3.0, and for a token that may only look for drift. */
+/** Has the broker check the values of an object. It is skipped for a token that may only look for drift. */
 export async function checkValues(
   queen: Queen,
   bodies: Parameters<Queen['admin']['checkConfiguration']>[0],
 ): Promise<void> {
   await queen.admin.checkConfiguration(bodies).catch((error: QueenError) => {
-    if (error.status !== 404 && error.status !== 403) throw error;
+    if (error.status !== 403) throw error;
   });
 }

@@ -2,7 +2,7 @@
 
 import type { EphemeralOptions, Queen } from '@queen-ts/client';
 import type { EphemeralQueueList } from '@queen-ts/client/internal';
-import { changesOf, checkValues, present } from './changes.ts';
+import { changesOf, checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
 import { mapping, oneOf, text, whole } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
@@ -34,18 +34,13 @@ export function readEphemeral(reading: Reading, node: unknown): EphemeralManifes
   return { options: {}, ...DECLARATION(reading, node, 'an ephemeral queue'), kind: 'ephemeral' };
 }
 
-/** Reads all declarations from the broker. One before 0.4.0 shows only the options in effect. */
+/** Reads all declarations from the broker. */
 export async function fetchDeclarations(queen: Queen): Promise<Declarations> {
   const { queues } = (await queen.ephemeral.queues({
     ownOptions: true,
   })) as unknown as EphemeralQueueList;
   const declared = queues.filter(({ tier }) => tier === 'declared');
-  return new Map(
-    declared.map(({ queue, options, ownOptions = present(options) }) => [
-      queue,
-      ownOptions as EphemeralOptions,
-    ]),
-  );
+  return new Map(declared.map(({ queue, ownOptions }) => [queue, ownOptions as EphemeralOptions]));
 }
 
 /** Compares a declaration with the file. */

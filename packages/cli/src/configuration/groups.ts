@@ -144,11 +144,8 @@ export async function planGroup(
     if (ofMode.length > 0) await setMode(false);
     if (ofLimits.length > 0) await queen.admin.setLimits(queue, name, limits);
   };
-  const needs = new Map<string, string>();
-  if (ofFilter.length > 0) needs.set('where', 'routing');
-  if (ofLimits.length > 0) needs.set('limits', 'flowControl');
   const connections =
     ofFilter.length > 0 ? { queue, group: name, from: [{ queue, where }] } : undefined;
   const changes = [...ofFilter, ...ofMode, ...ofLimits];
-  return { isNew: false, changes, needs, connections, check, execute };
+  return { isNew: false, changes, connections, check, execute };
 }

@@ -74,7 +74,7 @@ export function readPool(reading: Reading, node: unknown): PoolManifest {
   return { ...pool, kind: 'pool' };
 }
 
-/** Reads all pools without their null fields. An older broker has none, and neither has a token that may not list them. */
+/** Reads all pools without their null fields. A token that may not list them gets none. */
 export async function fetchPools(queen: Queen): Promise<Pools> {
   const pools: Pools = new Map();
   let after: string | undefined;
@@ -82,7 +82,7 @@ export async function fetchPools(queen: Queen): Promise<Pools> {
     const page = await queen.admin
       .listPools({ limit: PAGE_SIZE, after })
       .catch((error: QueenError) => {
-        if (error.code !== 'no_such_route' && error.status !== 403) throw error;
+        if (error.status !== 403) throw error;
         return undefined;
       });
     for (const pool of page?.pools ?? []) pools.set(pool.name, definitionOf(pool));

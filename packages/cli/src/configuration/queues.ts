@@ -3,12 +3,7 @@
 import type { Queen, QueueConfig } from '@queen-ts/client';
 import { findQueue } from '../commands/lookups.ts';
 import { lineError } from '../input/lines.ts';
-import {
-  changedOptions,
-  describeChanges,
-  ineffectiveOptions,
-  neededCapabilities,
-} from '../input/queue-options.ts';
+import { changedOptions, describeChanges, ineffectiveOptions } from '../input/queue-options.ts';
 import { changesOf, checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
 import type { Manifest, QueueManifest } from './manifest.ts';
@@ -73,13 +68,11 @@ export async function planQueue(
     reads ? { retentionEnabled: true, ...options } : options,
   ).map((it) => `Queue ${name}: ${it}`);
   const changes = [...ofOptions, ...ofConfigs];
-  const needs = new Map<string, string>(neededCapabilities(old, options));
-  if (reads) needs.set('reads', 'routing');
   const routing = {
     connections: connectionsOf(manifest, old, options),
     wasConnected: Boolean(before?.route ?? old.deadLetterNoticeQueue),
   };
-  return { isNew: before === undefined, changes, remarks, needs, ...routing, check, execute };
+  return { isNew: before === undefined, changes, remarks, ...routing, check, execute };
 }
 
 function connectionsOf(

@@ -8,12 +8,10 @@ import type { Finding } from './finding.ts';
 
 export async function checkStateBudget(queen: Queen): Promise<Finding> {
   const budget = await queen.admin.getStateBudget().catch((error: unknown) => {
-    if (error instanceof QueenError && (error.status === 403 || error.status === 404))
-      return error.status;
+    if (error instanceof QueenError && error.status === 403) return error.status;
     throw error;
   });
   if (budget === 403) return { status: 'skip', detail: 'this token may not see the state budget' };
-  if (budget === 404) return { status: 'skip', detail: 'this node is of an older release' };
   const { usedBytes, maxBytes, usedRatio } = budget;
   const used = `the state takes ${formatBytes(usedBytes)} of ${formatBytes(maxBytes)}`;
   if (usedRatio <= HEALTH_THRESHOLDS.stateUsedRatio) return { status: 'ok', detail: used };

@@ -20,8 +20,7 @@ const REPORTED_BYTES_MIN = 1024 ** 3;
 /** It only advises, because the broker does not count which pushes have ids. */
 export async function checkIds(queen: Queen): Promise<Finding> {
   const rates = await queen.admin.getQueueRates().catch((error: unknown) => {
-    if (error instanceof QueenError && (error.code === 'no_such_route' || error.status === 403))
-      return undefined;
+    if (error instanceof QueenError && error.status === 403) return undefined;
     throw error;
   });
   if (rates === undefined) return { status: 'skip', detail: 'the rates of the queues are unknown' };

@@ -19,7 +19,7 @@ import type { Finding } from './finding.ts';
 const UNKNOWN: Finding = { status: 'skip', detail: 'no member reports this' };
 
 /** The time zone data of the Node version that this release pins. */
-const ZONE_DATA_MIN = '2026c';
+const ZONE_DATA_MIN = '2026e';
 
 /** As in the alert QueenNumbersRunningOut. */
 const NUMBERS_USED_MAX = 0.5;

@@ -9,7 +9,7 @@ const LISTED_MAX = 1000;
 
 export async function checkPools({ admin }: Queen): Promise<Finding> {
   const list = await admin.listPools({ limit: LISTED_MAX }).catch((error: QueenError) => {
-    if (error.code !== 'no_such_route' && error.status !== 403) throw error;
+    if (error.status !== 403) throw error;
     return undefined;
   });
   const problems: string[] = [];

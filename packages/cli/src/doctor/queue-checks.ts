@@ -201,20 +201,16 @@ async function checkConsumers(queen: Queen): Promise<Finding> {
 async function unattendedKafkaGroups(queen: Queen): Promise<string[]> {
   const problems: string[] = [];
   let after: string | undefined;
-  try {
-    do {
-      const page = await queen.admin.listKafkaGroups({ limit: PAGE_SIZE, after });
-      const dead = page.groups.filter(
-        (it) => it.state === 'Empty' && it.generation > 0 && it.lag > 0,
-      );
-      problems.push(
-        ...dead.map((it) => `Kafka group ${it.group} has ${it.lag} pending and no consumer`),
-      );
-      after = page.nextAfter ?? undefined;
-    } while (after !== undefined);
-  } catch (error) {
-    if (!(error instanceof QueenError && error.code === 'no_such_route')) throw error;
-  }
+  do {
+    const page = await queen.admin.listKafkaGroups({ limit: PAGE_SIZE, after });
+    const dead = page.groups.filter(
+      (it) => it.state === 'Empty' && it.generation > 0 && it.lag > 0,
+    );
+    problems.push(
+      ...dead.map((it) => `Kafka group ${it.group} has ${it.lag} pending and no consumer`),
+    );
+    after = page.nextAfter ?? undefined;
+  } while (after !== undefined);
   return problems;
 }
 
@@ -279,9 +275,8 @@ async function checkSchedules(queen: Queen): Promise<Finding> {
       after = page.nextAfter;
     } while (after !== null);
   } catch (error) {
-    const isHidden =
-      error instanceof QueenError && (error.code === 'no_such_route' || error.status === 403);
-    if (isHidden) return { status: 'skip', detail: error.message };
+    if (error instanceof QueenError && error.status === 403)
+      return { status: 'skip', detail: error.message };
     throw error;
   }
   return warnOf(

@@ -58,16 +58,6 @@ export function ownOptions(options: QueueConfig): QueueConfig {
   return { ...(preset && { preset }), ...Object.fromEntries(names.map((it) => [it, options[it]])) };
 }
 
-/** The options that `after` turns on or changes, each with the capability that this needs. */
-export function neededCapabilities(before: QueueConfig, after: QueueConfig): [Name, string][] {
-  return differingNames(before, after).flatMap((name) => {
-    const isLive = name === 'preset' && after.preset === 'live';
-    const capability = isLive ? 'livePreset' : ROWS[name].capability;
-    const isOn = storedText(after, name) !== storedText({}, name);
-    return capability !== undefined && isOn ? [[name, capability]] : [];
-  });
-}
-
 function differingNames(before: QueueConfig, after: QueueConfig): Name[] {
   return OPTION_NAMES.filter((it) => storedText(before, it) !== storedText(after, it));
 }

@@ -1,7 +1,6 @@
 // Dead letters by filter. The broker works in bounded steps; these methods take the steps, report
 // progress and keep to a rate.
 
-import { withStackApart } from '../consume/failure.ts';
 import type { Connection } from '../core/connection.ts';
 import { invalidArgument } from '../errors.ts';
 import { api, queryString } from '../http/paths.ts';
@@ -97,7 +96,7 @@ export class DeadLetters {
       const step = await this.#connection.http.get<DeadLetterMatches<T>>(
         api`/dead-letters/search` + query,
       );
-      messages.push(...step.messages.map(withStackApart));
+      messages.push(...step.messages);
       cursor = step.next;
     } while (cursor !== null && messages.length < wanted);
     return { messages, next: cursor };
@@ -161,7 +160,6 @@ export class DeadLetters {
     const { http } = this.#connection;
     const { payload, ...place } = options;
     if (payload === undefined) return http.write('POST', api`/dlq/${id}/replay`, place);
-    // It has a route of its own, so that an older broker refuses it and does not replay the original.
     const body = withMember(place, 'payload', encodePayload(payload));
     return http.send({
       method: 'POST',

@@ -1,6 +1,5 @@
 // Lists and replays the dead letters of a queue.
 
-import { withStackApart } from '../consume/failure.ts';
 import { invalidArgument } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api, queryString } from '../http/paths.ts';
@@ -102,7 +101,7 @@ export class DeadLetterQuery<T = unknown> {
     const { queue, consumerGroup } = this.#scope;
     const path = api`/dlq` + queryString({ queue, consumerGroup, limit, offset });
     const { messages, total } = await this.#http.get<DeadLetterPage<T>>(path);
-    return { messages: messages.map(withStackApart), total };
+    return { messages, total };
   }
 }
 

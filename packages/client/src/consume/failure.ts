@@ -167,14 +167,6 @@ export function errorText(error: unknown): string {
   return (head + tail).slice(0, TEXT_LENGTH_MAX).toWellFormed();
 }
 
-/** Older brokers show the whole text of an ack as `errorMessage`. */
-export function withStackApart<Letter extends { errorMessage: string }>(letter: Letter): Letter {
-  const [errorMessage, ...stack] = letter.errorMessage.split(STACK_MARK);
-  return stack.length === 0
-    ? letter
-    : { ...letter, errorMessage, errorStack: stack.join(STACK_MARK) };
-}
-
 /** An error, its causes, and the members of an `AggregateError`. */
 function chainOf(error: unknown): unknown[] {
   const chain = new Set([error]);

@@ -11,9 +11,6 @@ import type { PopSettings } from './pop.ts';
 const BY_LENGTH_MAX = 128;
 const REASON_LENGTH_MAX = 256;
 
-/** How a broker says that a group is in no pool, or that it has no pools yet. */
-const NO_POOL = new Set(['pool_not_found', 'no_such_route', 'cluster_version']);
-
 /** The pauses that the handlers of one worker ask for. */
 export class GroupPauses {
   /** Changes with every pause. A job that arrived under another value gives back what it has not started. */
@@ -65,7 +62,7 @@ export class GroupPauses {
     try {
       await http.write('POST', `${path}/pause-key`, pause);
     } catch (error) {
-      if (!NO_POOL.has((error as QueenError).code)) throw error;
+      if ((error as QueenError).code !== 'pool_not_found') throw error;
       await http.write('POST', `${path}/pause`, pause);
       if (this.#hasReportedNoPool) return;
       this.#hasReportedNoPool = true;

@@ -261,14 +261,7 @@ export class Ephemeral {
 
   /** The ephemeral queues of the node that is asked. */
   async queues({ ownOptions }: { readonly ownOptions?: boolean } = {}): Promise<Body> {
-    const path = api`/ephemeral/queues` + queryString({ ownOptions });
-    // A broker before 0.4.0 does not know the parameter.
-    return this.#connection.http.send({
-      method: 'GET',
-      path,
-      repeat: 'safe',
-      isLenient: ownOptions !== undefined,
-    });
+    return this.#connection.http.get(api`/ephemeral/queues` + queryString({ ownOptions }));
   }
 
   /** How much a queue holds on the node that is asked. */

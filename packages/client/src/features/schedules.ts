@@ -88,8 +88,7 @@ export class Schedules {
       everyMs: typeof every === 'string' ? Math.round(durationMs('every', every)) : every,
       missed,
       skipIfUnfinished,
-      // An older broker refuses the field.
-      job: job === false ? undefined : job,
+      job,
     });
     const body = `${fields.slice(0, -1)},"payload":${encodePayload(options.payload)}}`;
     const result = await this.#http.send<ScheduleResult>({

@@ -3,7 +3,7 @@
 
 import { SYSTEM_TIMERS } from '../platform/time.ts';
 import type { Session } from './session.ts';
-import { idArray, literal } from './sql.ts';
+import { literal } from './sql.ts';
 import type { Table } from './table.ts';
 
 /** The floor is used while a read from the lowest id takes the server longer than this. */
@@ -11,9 +11,6 @@ const SLOW_MS = 5;
 
 /** That read is repeated with these pauses, and takes at most this share of the time. */
 const CHECK = { pauseMs: 3000, share: 0.01 };
-
-/** The floor stays where it is while more partitions than this have held rows. */
-const HEADS_MAX = 1000;
 
 /** An id that was given out, and the transactions that may then have held a lower one. */
 interface Mark {
@@ -31,8 +28,6 @@ export class Floor {
   #isUsed = false;
   #checkAtMs = 0;
   #id = 0n;
-  /** The ids of the first held row of each partition, when the floor was last raised. */
-  #heads: readonly string[] = [];
   /** No row up to this id can still commit. */
   #settledId = 0n;
   #highestId = 0n;
@@ -44,16 +39,11 @@ export class Floor {
     this.#epochSql = `extract(epoch FROM pg_postmaster_start_time()) || '/' || pg_relation_filenode(${literal(table.rows)})`;
   }
 
-  /**
-   * SQL for the floor, which is 0 unless `condition` holds in the snapshot of the statement. It falls to a partition's
-   * first held row once that is released or gone, because a deposed relay of 0.5.0 may release rows at any time.
-   */
+  /** SQL for the floor, which is 0 unless `condition` holds in the snapshot of the statement. */
   sql(condition = 'true'): string {
     if (!this.#isUsed) return '0';
     const floor = `CASE WHEN ${this.#epochSql} = ${literal(this.#epoch)} AND ${condition} THEN ${this.#id} ELSE 0 END::bigint`;
-    if (this.#heads.length === 0) return `(SELECT ${floor})`;
-    return `(SELECT least(${floor}, min(head)) FROM unnest(${idArray(this.#heads)}) head
-      WHERE (SELECT is_held FROM ${this.#table.rows} WHERE id = head) IS NOT TRUE)`;
+    return `(SELECT ${floor})`;
   }
 
   /** Notes an id that was given out, for a role that may not read the sequence. */
@@ -77,8 +67,6 @@ export class Floor {
     if (!this.#isUsed) return;
     const { rows } = this.#table;
     const ready = `FROM ${rows} WHERE NOT is_held AND id >= ${this.sql()}`;
-    const head = (condition: string): string =>
-      `SELECT id, queue, partition FROM ${rows} WHERE is_held AND ${condition} ORDER BY queue, partition, id LIMIT 1`;
     // In this order. A transaction locks the table before it takes an id, and unlocks it after its rows have become visible.
     const results = await this.#session.runAll([
       `SELECT ${this.#epochSql} AS epoch, coalesce(
@@ -88,24 +76,18 @@ export class Floor {
       `SELECT CASE WHEN pid IS NOT NULL THEN virtualtransaction END AS writer FROM pg_locks
         WHERE relation = ${literal(rows)}::regclass AND mode = 'RowExclusiveLock'
           AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`,
-      `WITH RECURSIVE heads AS ((${head('true')}) UNION ALL SELECT next.* FROM heads,
-          LATERAL (${head('(queue, partition) > (heads.queue, heads.partition)')}) next)
-        SELECT (SELECT id ${ready} ORDER BY id LIMIT 1)::text AS first,
-          array_to_string(ARRAY(SELECT id FROM heads LIMIT ${HEADS_MAX + 1}), ',') AS heads`,
+      `SELECT (SELECT id ${ready} ORDER BY id LIMIT 1)::text AS first`,
     ]);
     const [[last], locks, [lowest]] = results as [
       [{ epoch: string; id: string }],
       { writer: string | null }[],
-      [{ first: string | null; heads: string }],
+      [{ first: string | null }],
     ];
     if (last.epoch !== this.#epoch) this.#restart(last.epoch);
     this.onRead(last.id);
     const writers = locks.map(({ writer }) => writer);
     // A prepared transaction has lost the name under which it was noted.
     if (writers.every((it) => it !== null)) this.#settle(writers);
-    const heads = lowest.heads === '' ? [] : lowest.heads.split(',');
-    if (heads.length > HEADS_MAX) return;
-    this.#heads = heads;
     this.#id = this.#settledId + 1n;
     if (lowest.first !== null) this.lowerTo(lowest.first);
   }

@@ -20,14 +20,7 @@ import { startRelay } from './relay.ts';
 import type { Relay, RelayOptions } from './relay.ts';
 import { readStatus } from './status.ts';
 import type { OutboxStatus } from './status.ts';
-import {
-  installationOf,
-  PRIORITY_HEADER,
-  replaces,
-  schemaOf,
-  tableNamed,
-  upgradeTable,
-} from './table.ts';
+import { installationOf, PRIORITY_HEADER, schemaOf, tableNamed, upgradeTable } from './table.ts';
 import type { Table } from './table.ts';
 import { prismaOptionsOf } from './url.ts';
 
@@ -100,7 +93,7 @@ export class Outbox {
 
   /** Creates the tables unless they exist. Every process may call it at its start, with a pool, a connection or a URL. */
   async install(database: AnyDatabase | string): Promise<void> {
-    const table = await this.#tableIn(database);
+    const table = this.#tableIn(database);
     await withQuery(database, (query) => query(installationOf(table)));
   }
 
@@ -110,7 +103,7 @@ export class Outbox {
    */
   async upgrade(database: string | object): Promise<void> {
     checkOwnDatabase(database);
-    const table = await this.#tableIn(database);
+    const table = this.#tableIn(database);
     await withConnection(database, (it) => upgradeTable(it, table), { query_timeout: 0 });
   }
 
@@ -187,24 +180,18 @@ export class Outbox {
 
   /** Counts the rows that wait, and lists the first that the broker has refused. */
   async status(database: AnyDatabase | string): Promise<OutboxStatus> {
-    const table = await this.#tableIn(database);
+    const table = this.#tableIn(database);
     return withQuery(database, (query) => readStatus(query, table));
   }
 
   /** Starts a relay. It rejects if it cannot use the database now, and outlasts every later outage. */
   async relay(options: RelayOptions): Promise<Relay> {
     checkOwnDatabase(options.database);
-    return startRelay(await this.#tableIn(options.database), options);
+    return startRelay(this.#tableIn(options.database), options);
   }
 
-  /** Up to 0.5.0 the URL's `schema` was ignored. So if that has no outbox, one that a relay has used stays in use. */
-  async #tableIn(database: unknown): Promise<Table> {
-    const table = tableNamed(this.#name, prismaOptionsOf(database).schema);
-    if (table.rows === this.#table.rows) return table;
-    const isKept = await withQuery(database as string, (query) =>
-      replaces(query, this.#table, table),
-    );
-    return isKept ? this.#table : table;
+  #tableIn(database: unknown): Table {
+    return tableNamed(this.#name, prismaOptionsOf(database).schema);
   }
 
   #newRow(

@@ -96,7 +96,6 @@ class RelayLoop implements Relay {
   #countAtMs = 0;
   #leaseEndMs = 0;
   #conflict = { atMs: -Infinity, reportedAtMs: -Infinity };
-  #hasAskedForUpgrade = false;
   #ended: Promise<void> | undefined;
 
   constructor(client: Attachment, settings: Settings) {
@@ -198,7 +197,7 @@ class RelayLoop implements Relay {
     );
   }
 
-  /** Up to 0.5.0 a relay ignored the URL's `schema`, and writers may still use the table that it read. */
+  /** Writers do not know the URL's `schema`, so they may use a table of the same name in the search path. */
   async #reportOtherTable(): Promise<void> {
     const { table, database } = this.#settings;
     if (prismaOptionsOf(database).schema === undefined) return;
@@ -258,7 +257,10 @@ class RelayLoop implements Relay {
     if (this.#database === undefined) await this.#connect();
     const { session, store } = this.#database!;
     await store.floor.advance();
-    const holder = (await this.#count())?.relay ?? this.#name;
+    const status = await this.#count();
+    if (status?.needsUpgrade)
+      throw new Error('the outbox lacks an index: run "queen-ts outbox upgrade"');
+    const holder = status?.relay ?? this.#name;
     // A relay that waits writes nothing.
     const key = holder === this.#name || this.#sender ? await this.#lease() : undefined;
     this.#tickAtMs = SYSTEM_TIMERS.now() + TICK_MS;
@@ -273,14 +275,7 @@ class RelayLoop implements Relay {
       this.#sender = key === undefined ? undefined : new Sender(host, key);
       await this.#listen(key === undefined ? 'UNLISTEN' : 'LISTEN');
     }
-    if (this.#sender === undefined) return;
-    await this.#sender.review();
-    if (store.isUpgraded || this.#hasAskedForUpgrade) return;
-    this.#hasAskedForUpgrade = true;
-    this.#log(
-      'warn',
-      'the outbox lacks an index, so a burst holds up all later rows: run "queen-ts outbox upgrade"',
-    );
+    await this.#sender?.review();
   }
 
   async #lease(): Promise<string | undefined> {

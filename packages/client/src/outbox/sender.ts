@@ -78,8 +78,7 @@ export class Sender {
     }
     const isWhole = await this.#send(await this.#batchOf(oldest), false);
     const hasBacklog = !isWhole || oldest.length === count || bytesOf(oldest) >= BATCH_BYTES;
-    if (hasBacklog && store.isUpgraded && SYSTEM_TIMERS.now() >= this.#turnAtMs)
-      await this.#takeTurn();
+    if (hasBacklog && SYSTEM_TIMERS.now() >= this.#turnAtMs) await this.#takeTurn();
     return true;
   }
 

@@ -39,7 +39,7 @@ export interface OutboxStatus {
   readonly lagSeconds: number;
   /** The name of the active relay. */
   readonly relay: string | null;
-  /** Whether the table is still that of 0.5.0, in which a burst holds up all later rows. See `upgrade()`. */
+  /** Whether the table is still that of 0.5.0, which a relay refuses. See `upgrade()`. */
   readonly needsUpgrade: boolean;
   /** The oldest 100 of those that were counted. */
   readonly refusedRows: readonly RefusedRow[];

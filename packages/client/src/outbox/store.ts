@@ -4,7 +4,6 @@
 import { Floor } from './floor.ts';
 import type { Session } from './session.ts';
 import { bytesOf, idArray, isEncodingError, literal, textOf, toAscii } from './sql.ts';
-import { isUpgraded } from './table.ts';
 import type { Table } from './table.ts';
 
 /** How long after its last renewal another relay takes over. */
@@ -69,8 +68,6 @@ interface HeldRow {
 export class Store {
   readonly table: Table;
   readonly floor: Floor;
-  /** Whether the table had the index for turns when the lease was last renewed. */
-  isUpgraded = false;
   readonly #session: Session;
   readonly #holder: string;
   #stamp = '';
@@ -101,17 +98,16 @@ export class Store {
       key: string;
       stamp: string;
       renewed: string | null;
-      upgraded: string;
     }>(`
       INSERT INTO ${this.table.relay} AS r (holder, held_until)
       VALUES (${this.#holder}, now() + interval '${LEASE_SECONDS} s')
       ON CONFLICT (is_only) DO UPDATE SET holder = excluded.holder, held_until = excluded.held_until
       WHERE r.holder = excluded.holder OR r.held_until NOT ${LEASE_IS_VALID}
       RETURNING current_database() || '/' || outbox_id AS key, ${LEASE_STAMP} AS stamp,
-        (EXISTS (${this.#ownLease}))::text AS renewed, (${isUpgraded(this.table)})::text AS upgraded`);
+        (EXISTS (${this.#ownLease}))::text AS renewed`);
     if (row === undefined) return undefined;
     if (row.renewed !== 'true') this.floor.reset();
-    [this.#stamp, this.isUpgraded] = [row.stamp, row.upgraded === 'true'];
+    this.#stamp = row.stamp;
     return row.key;
   }
 

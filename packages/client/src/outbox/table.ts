@@ -1,7 +1,6 @@
 // The outbox's tables: their names, and the SQL that creates and upgrades them.
 
 import { invalidArgument } from '../errors.ts';
-import type { Query } from './drivers.ts';
 import type { PostgresClient } from './postgres.ts';
 import { literal } from './sql.ts';
 
@@ -46,13 +45,6 @@ export function tableNamed(text: string, defaultSchema?: string): Table {
 /** SQL for: the table has the index {@link Table.turns}, and that is complete. */
 export function isUpgraded({ turns }: Table): string {
   return `EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass(${literal(turns)}) AND indisvalid)`;
-}
-
-/** Whether a relay has run on the table `used`, and `missing` does not exist. */
-export async function replaces(query: Query, used: Table, missing: Table): Promise<boolean> {
-  const isAlone = await query(`SELECT 1 WHERE to_regclass(${literal(missing.rows)}) IS NULL
-    AND has_table_privilege(to_regclass(${literal(used.relay)}), 'SELECT')`);
-  return isAlone.length > 0 && (await query(`SELECT 1 FROM ${used.relay}`)).length > 0;
 }
 
 /** In the order of bytes, the partitions of one key are adjacent. */

@@ -6,8 +6,6 @@ import type { QueueOptions } from '../admin/responses.ts';
 export interface QueueOptionRow {
   /** The value of a configured queue that does not set the option. It also gives the option's type. */
   readonly default: number | boolean | string | readonly number[] | null;
-  /** Turning the option on needs this capability. */
-  readonly capability?: string;
   /** The words that the option takes. */
   readonly values?: readonly string[];
   /** The broker stores the nearest bound for a value outside these. */
@@ -26,7 +24,6 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
   preset: {
     default: null,
     values: ['jobs', 'events', 'live'],
-    capability: 'presets',
     mayRemove: true,
     section: 'presets',
     text: 'Other defaults: retries with growing waits for about a day. Then jobs makes a dead letter, and events pauses the partition. live (cluster version 6) keeps messages for a day and expects no consumer. Options that you set win.',
@@ -133,20 +130,17 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
   maxSize: { default: 0, section: 'unused', text: 'Stored, but has no effect.' },
   maxDeliveries: {
     default: 0,
-    capability: 'optInOptions',
     clamp: [0, 2147483647],
     section: 'delivery',
     text: 'Ordered groups: deliveries after which an unsettled message is given up.',
   },
   backoffMs: {
     default: [],
-    capability: 'optInOptions',
     section: 'delivery',
     text: 'Ordered groups: milliseconds that a partition waits after the 1st, 2nd, … failure of a message. The last value repeats. One number or up to 32, each from 0 to 604,800,000.',
   },
   windowBufferMaxSeconds: {
     default: 0,
-    capability: 'optInOptions',
     clamp: [0, 2147483647],
     needs: ['windowBuffer'],
     section: 'delivery',
@@ -154,7 +148,6 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
   },
   dlqRetentionSeconds: {
     default: 0,
-    capability: 'optInOptions',
     clamp: [0, 2147483647],
     mayRemove: true,
     section: 'retention',
@@ -162,60 +155,51 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
   },
   kafkaPartitions: {
     default: 0,
-    capability: 'kafka',
     section: 'kafka',
     text: 'Makes the queue a Kafka topic with this many partitions. Kafka consumers see the messages that are stored from then on. The number can only grow, "mode":"replace" keeps it, and 0 removes the topic. From 0 to 1,024.',
   },
   kafkaKeys: {
     default: 'partition',
     values: ['partition', 'ignore'],
-    capability: 'kafka',
     needs: ['kafkaPartitions'],
     section: 'kafka',
     text: "With partition, the key of a Kafka record names the message's partition. With ignore, each Kafka partition gets one.",
   },
   kafkaCleanup: {
     default: false,
-    capability: 'topicCleanup',
     needs: ['kafkaPartitions'],
     section: 'kafka',
     text: 'Applies compaction and retention.bytes. Without worker groups, removed records also leave the queue. It is on in a queue that the Kafka port creates, and "mode":"replace" keeps it.',
   },
   deadLetterNoticeQueue: {
     default: '',
-    capability: 'failureOptions',
     section: 'delivery',
     text: 'The queue that gets a notice for each dead letter.',
   },
   backoffJitterPercent: {
     default: 0,
-    capability: 'failureOptions',
     section: 'delivery',
     text: 'Shortens each wait of backoffMs by a random part of up to this share. It also applies to the backoffMs of groups in pop mode. From 0 to 100.',
   },
   pauseOnFailure: {
     default: false,
-    capability: 'presets',
     section: 'delivery',
     text: 'Pauses the partition for the group instead of giving a message up.',
   },
   maxExpiries: {
     default: 0,
-    capability: 'presets',
     clamp: [0, 2147483647],
     section: 'delivery',
     text: 'Expired leases after which a message is given up, in both group modes. Failures do not count.',
   },
   idRetentionSeconds: {
     default: 0,
-    capability: 'idClasses',
     clamp: [0, 2147483647],
     section: 'retention',
     text: 'Seconds for which transaction ids are kept, in place of completedRetentionSeconds, which applies if this is 0. They stay for at least dedupWindowSeconds and 15 minutes. Older ids are found only by searching the messages.',
   },
   keepFinishedJobs: {
     default: 0,
-    capability: 'compactJobs',
     clamp: [0, 2147483647],
     mayRemove: true,
     section: 'retention',

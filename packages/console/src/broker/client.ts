@@ -46,8 +46,7 @@ export async function orMissing<T>(response: Promise<T>): Promise<T | null> {
   try {
     return await response;
   } catch (error) {
-    // A node of an older release has no such route, which says nothing about the thing.
-    if (hasStatus(error, 404) && (error as QueenError).code !== 'no_such_route') return null;
+    if (hasStatus(error, 404)) return null;
     throw error;
   }
 }

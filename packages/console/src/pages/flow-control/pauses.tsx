@@ -1,6 +1,5 @@
 // Pauses of queues and groups: the notice that says who paused, and the actions that pause and resume.
 
-import { QueenError } from '@queen-ts/client';
 import type { Explanation, FlowControl, FlowControlList, PauseOptions } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
@@ -20,22 +19,14 @@ interface Place {
   readonly group?: string | undefined;
 }
 
-/** The pauses and limits of one queue or of all. A node of an older version has none. */
+/** The pauses and limits of one queue or of all. */
 function useFlowControls(queue?: string): readonly FlowControl[] {
   return useFlowControlList(queue)?.items ?? [];
 }
 
 /** The same, with the paused partitions. */
 export function useFlowControlList(queue?: string): FlowControlList | undefined {
-  const list = async (): Promise<FlowControlList> => {
-    try {
-      return await queen.admin.listFlowControls({ queue });
-    } catch (error) {
-      if (error instanceof QueenError && error.code === 'no_such_route')
-        return { items: [], truncated: false };
-      throw error;
-    }
-  };
+  const list = (): Promise<FlowControlList> => queen.admin.listFlowControls({ queue });
   return useQuery({ queryKey: ['flow-control', queue], queryFn: list }).data;
 }
 

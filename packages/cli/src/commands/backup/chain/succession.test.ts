@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { BackupSimulation } from '../../../testing/backup-simulation.ts';
-import { lengthOf } from './pieces.ts';
+import { digestOf, lengthOf } from './pieces.ts';
 
 const idOf = (number: number) => `00000000-0000-0000-0000-00000000000${number}`;
 const cluster = (number: number, term: number, lineage = 'ours') => ({
@@ -74,19 +74,19 @@ test('a successor has the newest chain even if the clock of its source was ahead
   await expect(simulation.follow(20_000)).rejects.toThrow('is older than');
 });
 
-test('clusters of release 0.4.0 are judged by the key in their checkpoints, even if it spans pieces', async () => {
+test('a backup of release 0.4.0 is judged by the key in its checkpoint, even if that spans pieces', async () => {
   const simulation = new BackupSimulation();
-  const follow = (number: number, key: string) => {
-    const id = Buffer.alloc(16).fill(number, 12, 13);
-    const state = [...Buffer.alloc(50), 1, 1, ...id, ...Buffer.alloc(16, key)];
-    simulation.snapshot = Buffer.from(state.flatMap((it) => [...lengthOf(6), 0, 0, 0, 0, 3, it]));
-    simulation.cluster = { clusterId: idOf(number), term: number * 1_000_000 };
-    return simulation.follow(20_000);
-  };
-  await follow(3, 'ours');
+  const id = Buffer.alloc(16).fill(3, 12, 13);
+  const state = [...Buffer.alloc(50), 1, 1, ...id, ...Buffer.alloc(16, 7)];
+  simulation.snapshot = Buffer.from(state.flatMap((it) => [...lengthOf(6), 0, 0, 0, 0, 3, it]));
+  simulation.cluster = { clusterId: idOf(3), term: 1 };
+  await simulation.follow(20_000);
 
-  await expect(follow(4, 'other')).rejects.toThrow('does not descend from');
-  await follow(5, 'ours');
+  simulation.cluster = cluster(4, 1_000_001, 'other');
+  await expect(simulation.follow(20_000)).rejects.toThrow('does not descend from');
+  const words = Array(4).fill(0x07070707);
+  simulation.cluster = cluster(5, 2_000_001, digestOf(`backup lineage ${words.join()}`));
+  await simulation.follow(20_000);
 
   expect((await simulation.openReader()).spanAt().chain.clusterId).toBe(idOf(5));
 });

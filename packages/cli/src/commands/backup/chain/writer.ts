@@ -13,7 +13,7 @@ import { mergeIncrements } from './merge.ts';
 import { digestOf, headerOf } from './pieces.ts';
 import type { Increment } from './pieces.ts';
 import { expiredFiles, spansOf } from './spans.ts';
-import { Succession, WrongCluster } from './succession.ts';
+import { requireSuccessor, WrongCluster } from './succession.ts';
 import { AccessEnded } from './target.ts';
 import type { BackupTarget } from './target.ts';
 
@@ -83,7 +83,6 @@ export class ChainWriter {
   readonly #clock: WriterClock;
   /** The name under which the members keep the entries that this target lacks. */
   readonly #hold: string;
-  readonly #succession: Succession;
   readonly #failed = new AbortController();
   #chain: OpenChain | undefined;
   #newestFolder: string | undefined;
@@ -109,7 +108,6 @@ export class ChainWriter {
 
   constructor(options: ChainWriterOptions, clock: WriterClock = SYSTEM_CLOCK) {
     this.#clock = clock;
-    this.#succession = new Succession(options.target);
     this.#hold = `backup-${digestOf(Buffer.from(options.target.name)).slice(0, 8)}`;
     this.#options = { ...options, signal: AbortSignal.any([options.signal, this.#failed.signal]) };
   }
@@ -252,7 +250,6 @@ export class ChainWriter {
     // A member sends one backup at a time, and none while it repairs a segment.
     const attempt = this.#fullAttempts++;
     const source = attempt === 0 ? admin : members[attempt % members.length]!;
-    await this.#succession.probe(() => source.backup({ bytesPerSecond, signal }));
     let [chain, atMs] = [this.#chain, 0];
     let name: string | undefined;
     const onStart = async (start: FullStart): Promise<string> => {
@@ -260,7 +257,7 @@ export class ChainWriter {
       atMs = end.untilMs;
       this.#noteBrokerTime(atMs);
       if (chain === undefined) {
-        await this.#succession.require(start);
+        await requireSuccessor(this.#options.target, start);
         const folder = nameOf.chain(atMs, clusterId, this.#newestFolder);
         this.#newestFolder = folder;
         const endFile = nameOf.end(folder, end);
