@@ -407,7 +407,11 @@ describe('encodings', () => {
   test.each([
     ['a UTF-8 BOM', (text: string) => Buffer.from(`\ufeff${text}`), {}],
     ['UTF-16 as PowerShell writes it', (text: string) => utf16(`\ufeff${text}\r\n`), {}],
-    ['UTF-16 without a BOM', utf16, {}],
+    [
+      'declared UTF-16 without a BOM',
+      utf16,
+      { 'Content-Type': 'application/json; charset=UTF-16LE' },
+    ],
     ['big-endian UTF-16', (text: string) => utf16(`\ufeff${text}`).swap16(), {}],
     ['gzip', (text: string) => gzipSync(text), GZIP],
     ['gzip around a BOM', (text: string) => gzipSync(`\ufeff${text}`), GZIP],
@@ -431,7 +435,10 @@ describe('encodings', () => {
     ['inflates beyond the limit', gzipSync(body + ' '.repeat(100_000)), GZIP, 413, 'larger than'],
     ['is cut short', gzipSync(body).subarray(0, 20), GZIP, 400, 'gzip'],
     ['is brotli', brotliCompressSync(body), { 'Content-Encoding': 'br' }, 415, '"br"'],
-    ['is UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x7b, 0, 0, 0]), {}, 415, 'UTF-32'],
+    ['is UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x7b, 0, 0, 0]), {}, 400, 'is it UTF-8?'],
+    ['is undeclared UTF-16 without a BOM', utf16(body), {}, 400, 'is it UTF-8?'],
+    ['is undeclared gzip', gzipSync(body), {}, 400, 'is it UTF-8?'],
+    ['is not the gzip that it declares', body, GZIP, 400, 'Content-Encoding'],
     ['is broken UTF-16', utf16(`\ufeff${body}`).subarray(0, 11), {}, 400, 'UTF-16'],
   ])('a body that %s is refused', async (_name, sent, headers, status, named) => {
     const response = await send('POST /push', sent, headers);

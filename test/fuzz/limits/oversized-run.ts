@@ -36,7 +36,10 @@ export async function* runOversized(
       const form = random.pick(['plain', 'gzip', ...(id === 'transaction' ? ['binary'] : [])]);
       const body = encoded(sent.build(sizeOf(sent)), form);
       const name = `${sent.name} (${form})`;
-      const headers = { 'content-length': String(body.length) };
+      const headers = {
+        'content-length': String(body.length),
+        ...(form === 'gzip' && { 'content-encoding': 'gzip' }),
+      };
       try {
         const before = await cpuMs(broker);
         const target = path.replaceAll(/\{\w+\}/g, '1');

@@ -37,7 +37,7 @@ test('doctor, why and a metric name the job and its bytes until it is settled', 
   expect(await reports()).toMatchObject(nothing);
 
   await run('queue configure q completedRetentionSeconds=1');
-  const why = 'the unsettled message at offset 1 holds 20 settled (about 20.0 MiB)';
+  const why = 'the unsettled message at offset 1 holds 20 settled (about 20 MiB)';
   expect(await reports()).toMatchObject({
     doctor: { status: 'warn', detail: `group g of q, partition p: ${why}` },
     why,

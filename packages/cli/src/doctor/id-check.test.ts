@@ -14,7 +14,7 @@ test('says what a week of ids will take', async () => {
   expect(await check({})).toMatchObject({
     status: 'info',
     detail: expect.stringMatching(
-      /^q keeps .* for 7d, .* 1\.7 GiB of memory and 20(\.3)? GiB of disk$/,
+      /^q keeps .* for 7d, .* 1\.\d+ GiB of memory and 20(\.3)? GiB of disk$/,
     ),
   });
 });

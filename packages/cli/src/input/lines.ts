@@ -1,19 +1,18 @@
 // The numbered lines of a file or of standard input, in bounded memory. It reads UTF-8, and UTF-16
 // with a byte order mark, with any kind of line ending.
 
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { createReadStream, statSync } from 'node:fs';
 import { CliError } from '../conventions/exit.ts';
 import type { CliContext } from '../host.ts';
 
 const CHUNK_BYTES = 512 * 1024;
 const PEEK_LINES_MAX = 1_000_000;
-const BOM = '\xef\xbb\xbf';
+const LINE_FEED = 0x0a;
 const LINE_END = /\r\n?|\n/;
 
 /** The longest line, row or value that is held as a whole. */
 export const LINE_BYTES_MAX = 64 * 1024 * 1024;
-
-const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
@@ -105,88 +104,57 @@ export async function peek(
 
 /** Yields the complete lines of each chunk as it arrives, so that a slow pipe is not held up. */
 export async function* readLines(source: Source): AsyncGenerator<Line[]> {
-  // Latin-1 keeps one character per byte, so lines are cut before they are decoded.
-  let rest = '';
-  let number = 0;
-  let endBytes = 0;
-  let isAfterReturn = false;
-  let isInLongLine = false;
-  function* decode(raws: readonly string[], isCut = false): Generator<Line[]> {
-    const lines: Line[] = [];
-    for (const raw of raws) {
-      if (!isInLongLine) number += 1;
-      isInLongLine = isCut;
-      endBytes += raw.length + 1;
-      const text = decodeLine(raw);
-      if (text === undefined) {
-        yield lines;
-        throw lineError(
-          source,
-          number,
-          'this is not UTF-8 text, or has a NUL: save the file as UTF-8',
-        );
-      }
-      lines.push({ number, text, endBytes, isCut });
-    }
-    yield lines;
-  }
-  for await (const chunk of asUtf8(source)) {
-    if (chunk.length === 0) continue;
-    const text = chunk.toString('latin1');
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let [rest, number, endBytes] = ['', 1, 0];
+  let [isAfterReturn, isInLongLine] = [false, false];
+  const lines: Line[] = [];
+  const add = (raw: string, isCut = false): void => {
+    if (raw.includes('\0')) throw new TypeError('a NUL is not text');
+    // Joined files have a byte order mark at the start of any line.
+    lines.push({ number, text: isInLongLine ? raw : raw.replace(/^\uFEFF/, ''), endBytes, isCut });
+    isInLongLine = isCut;
+    if (!isCut) number += 1;
+  };
+  const addText = (text: string): void => {
+    if (text === '') return;
     const raws = (isAfterReturn ? text.replace(/^\n/, '') : text).split(LINE_END);
     isAfterReturn = text.endsWith('\r');
     raws[0] = rest + raws[0]!;
     rest = raws.pop()!;
-    yield* decode(raws);
-    if (rest.length <= (isInLongLine ? CHUNK_BYTES : LINE_BYTES_MAX)) continue;
-    // The cut must not fall within a character, nor before a U+FEFF, which the decoder would drop.
-    let end = rest.length - BOM.length;
-    while (end > 0 && (isContinuation(rest.charCodeAt(end)) || rest.startsWith(BOM, end))) end -= 1;
-    yield* decode([rest.slice(0, end || rest.length)], true);
-    rest = rest.slice(end || rest.length);
-  }
-  if (rest !== '') yield* decode([rest]);
-}
-
-function isContinuation(byte: number): boolean {
-  return (byte & 0xc0) === 0x80;
-}
-
-/** The decoder drops a byte order mark, which joined files have at the start of any line. */
-function decodeLine(raw: string): string | undefined {
-  if (raw.includes('\0')) return undefined;
-  try {
-    return UTF8.decode(Buffer.from(raw, 'latin1'));
-  } catch {
-    return undefined;
-  }
-}
-
-async function* asUtf8(source: Source): AsyncGenerator<Buffer> {
-  let head: Buffer | undefined = Buffer.alloc(0);
-  let decoder: InstanceType<typeof TextDecoder> | undefined;
-  const convert = (bytes: Buffer, stream: boolean): Buffer => {
-    try {
-      return decoder === undefined ? bytes : Buffer.from(decoder.decode(bytes, { stream }));
-    } catch {
-      throw new CliError(`${source.name} is damaged UTF-16 text: save the file as UTF-8`);
-    }
+    for (const raw of raws) add(raw);
   };
-  for await (const chunk of source.open()) {
-    let bytes: Buffer = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    if (head !== undefined) {
-      bytes = head = Buffer.concat([head, bytes]);
-      if (head.length < 2) continue;
-      decoder = decoderFor(source, head.readUInt16BE());
-      head = undefined;
+  try {
+    for await (const chunk of withWholeMark(source.open())) {
+      decoder ??= new TextDecoder(getBOMEncoding(chunk) ?? 'utf-8', { fatal: true });
+      // Line by line, so that the error of a bad byte has its line.
+      for (let at = 0, end = 0; at < chunk.length; at = end) {
+        end = chunk.indexOf(LINE_FEED, at) + 1 || chunk.length;
+        endBytes += end - at;
+        addText(decoder.decode(chunk.subarray(at, end), { stream: true }));
+      }
+      if (rest.length > (isInLongLine ? CHUNK_BYTES : LINE_BYTES_MAX)) {
+        add(rest, true);
+        rest = '';
+      }
+      yield lines.splice(0);
     }
-    yield convert(bytes, true);
+    decoder?.decode();
+    if (rest !== '' || isInLongLine) add(rest);
+    yield lines;
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    yield lines;
+    throw lineError(source, number, 'this is not UTF-8 text, or has a NUL: save the file as UTF-8');
   }
-  yield head ?? convert(Buffer.alloc(0), false);
 }
 
-function decoderFor(source: Source, magic: number): InstanceType<typeof TextDecoder> | undefined {
-  if (magic === 0x1f8b) throw new CliError(`${source.name} is compressed: pipe it through gunzip`);
-  if (magic !== 0xfffe && magic !== 0xfeff) return undefined;
-  return new TextDecoder(magic === 0xfffe ? 'utf-16le' : 'utf-16be', { fatal: true });
+/** A pipe may deliver the two bytes of a byte order mark apart. */
+async function* withWholeMark(chunks: Chunks): AsyncGenerator<Uint8Array> {
+  let head: Uint8Array | undefined = new Uint8Array();
+  for await (const chunk of chunks) {
+    const bytes: Uint8Array = head === undefined ? chunk : Buffer.concat([head, chunk]);
+    head = head !== undefined && bytes.length < 2 ? bytes : undefined;
+    if (head === undefined) yield bytes;
+  }
+  if (head !== undefined) yield head;
 }

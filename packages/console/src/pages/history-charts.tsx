@@ -14,10 +14,10 @@ import { Loaded, Notice } from '../ui/states.tsx';
 
 const SAMPLE_MS = 5000;
 const RANGES = [
-  { param: undefined, label: '5 min', seconds: 300 },
-  { param: '15m', label: '15 min', seconds: 900 },
-  { param: '1h', label: '1 h', seconds: 3600 },
-  { param: '6h', label: '6 h', seconds: 21_600 },
+  { param: undefined, label: '5m', seconds: 300 },
+  { param: '15m', label: '15m', seconds: 900 },
+  { param: '1h', label: '1h', seconds: 3600 },
+  { param: '6h', label: '6h', seconds: 21_600 },
 ] as const;
 
 type Figure = Exclude<keyof History['points'][number], 'timestamp'>;

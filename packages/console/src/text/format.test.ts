@@ -12,16 +12,16 @@ import {
 test('a duration has its two largest units', () => {
   const seconds = [-1, 0.25, 59.9, 60, 3599, 3605, 90_061];
   expect(seconds.map(formatDuration)).toEqual([
-    '0 s',
-    '250 ms',
-    '59 s',
-    '1 min',
-    '59 min 59 s',
-    '1 h',
-    '1 d 1 h',
+    '0s',
+    '250ms',
+    '59s',
+    '1m',
+    '59m 59s',
+    '1h 5s',
+    '1d 1h',
   ]);
-  expect([formatRelative(0, 5000), formatRelative(65_000, 0)]).toEqual(['5 s ago', 'in 1 min 5 s']);
-  expect(formatRelative(0, 330_000)).toBe('5 min ago');
+  expect([formatRelative(0, 5000), formatRelative(65_000, 0)]).toEqual(['5s ago', 'in 1m 5s']);
+  expect(formatRelative(0, 330_000)).toBe('5m ago');
 });
 
 test('sizes and rates have about three digits', () => {

@@ -1,17 +1,13 @@
 // Numbers, sizes, durations and times as people read them.
 
+import prettyBytes from 'pretty-bytes';
+import prettyMs from 'pretty-ms';
+
 const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 const COMPACT = new Intl.NumberFormat('en-US', {
   notation: 'compact',
   maximumSignificantDigits: 3,
 });
-const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-const TIME_UNITS = [
-  ['d', 86_400],
-  ['h', 3600],
-  ['min', 60],
-  ['s', 1],
-] as const;
 
 /** Shown in place of a value that is unknown or does not apply. */
 export const NO_VALUE = '–';
@@ -43,26 +39,20 @@ export function plural(count: number, noun: string): string {
 
 /** A size in binary units. */
 export function formatBytes(bytes: number): string {
-  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), SIZE_UNITS.length - 1);
-  const value = bytes / 1024 ** power;
-  return `${Number(value.toFixed(value < 100 && power > 0 ? 1 : 0))} ${SIZE_UNITS[power]}`;
+  return prettyBytes(bytes, { binary: true });
 }
 
-/** The two largest units of a duration: `3 h 5 min`. Negative durations count as 0. */
+/** The two largest units of a duration: `3h 5m`. Negative durations count as 0. */
 export function formatDuration(seconds: number): string {
-  if (seconds <= 0) return '0 s';
-  if (seconds < 1) return `${Math.ceil(seconds * 1000)} ms`;
-  const first = TIME_UNITS.findIndex(([, size]) => seconds >= size);
-  let rest = seconds;
-  const parts = TIME_UNITS.slice(first, first + 2).flatMap(([unit, size]) => {
-    const count = Math.floor(rest / size);
-    rest -= count * size;
-    return count === 0 ? [] : [`${count} ${unit}`];
+  if (seconds <= 0) return '0s';
+  return prettyMs(Math.ceil(seconds * 1000), {
+    unitCount: 2,
+    hideYear: true,
+    secondsDecimalDigits: 0,
   });
-  return parts.join(' ');
 }
 
-/** `5 min ago` or `in 12 s`. Seconds are shown only for the first two minutes, so that tables stay still. */
+/** `5m ago` or `in 12s`. Seconds are shown only for the first two minutes, so that tables stay still. */
 export function formatRelative(timeMs: number, nowMs: number): string {
   const seconds = Math.round((timeMs - nowMs) / 1000);
   if (seconds === 0) return 'now';

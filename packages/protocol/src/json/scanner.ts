@@ -94,7 +94,9 @@ export class JsonScanner {
   /** After FAILED: what is wrong, as a clause. */
   get problem(): string {
     if (this.skipSpace(0) === this.bytes.length) return 'it is empty, expected a JSON value';
-    return `expected ${this.expected} at byte ${this.failedAt}`;
+    const problem = `expected ${this.expected} at byte ${this.failedAt}`;
+    const isBinary = this.failedAt < 2 && this.bytes[this.failedAt]! < 0x20;
+    return isBinary ? `${problem}; is it UTF-8? Declare gzip or UTF-16 in the headers` : problem;
   }
 
   /** Returns the first position from `start` on that is no white space. */

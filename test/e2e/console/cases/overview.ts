@@ -34,7 +34,7 @@ export function overviewCases(scene: () => Scene): void {
     await expectText(rowsOf(page, 'Busiest queues'), NEGLECTED);
 
     const hour = page.waitForResponse((it) => it.url().includes('rangeSeconds=3600') && it.ok());
-    await link(page, '1 h').click();
+    await link(page, '1h').click();
     await hour;
     await link(attention, hostile('poison')).click();
     await expectText(rowsOf(page, 'Errors'), /^bad /);

@@ -32,7 +32,7 @@ export function partitionCases(scene: () => Scene): void {
     await expectText(delivery, /Last error.*boom.*Error: .* at .*partition\.ts/);
     await expectText(
       delivery,
-      /Waiting to retry.*until [\d-]+ [\d:]+ .*Next change in (59 min|1 h).*1 failed/,
+      /Waiting to retry.*until [\d-]+ [\d:]+ .*Next change in (59m|1h).*1 failed/,
     );
     await expectText(rowsOf(page, 'Messages'), / 1 Pending .* 0 Next /);
     await page.getByLabel('Consumer group').selectOption('fast');

@@ -59,7 +59,7 @@ export function queueCases(scene: () => Scene): void {
     );
     const page = await scene().open(at('ephemeral'));
     await link(page, queue).click();
-    await expectText(card(page, 'Options'), 'Time to live 10 min');
+    await expectText(card(page, 'Options'), 'Time to live 10m');
     await expectText(rowsOf(page, 'Partitions').first(), `${hostile('')} 1`);
     await confirm(await openDialog(page, 'Reset'), 'Reset', /Dropped [1-9]\d* message/);
     await expectText(stat(page, 'Messages'), /^0 /);

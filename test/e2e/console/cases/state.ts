@@ -44,7 +44,7 @@ export function stateCases(scene: () => Scene): void {
     await locks.acquire('pool', { owner: 'first', ttlSeconds, limit: 2 });
     await locks.acquire('pool', { owner: 'second', ttlSeconds, limit: 2 });
     const page = await scene().open(at('locks'), { token: tokenOf({ role: 'read-write' }) });
-    await expectText(rowsOf(page, 'Locks'), /^pool \w+ 0 .* pool \w+ 1 .* in (59 min|1 h)/);
+    await expectText(rowsOf(page, 'Locks'), /^pool \w+ 0 .* pool \w+ 1 .* in (59m|1h)/);
     await page.getByLabel('Name starts with').fill('rep');
     await expectText(rowsOf(page, 'Locks'), /^report<script>.* worker<script>/);
 
@@ -93,7 +93,7 @@ export function stateCases(scene: () => Scene): void {
     await confirm(push, 'Push', 'The message enters Default in delayed at');
     await expectText(stat(page, 'Partitions'), /^0 /);
     await link(page, '1 delayed message').click();
-    await expectText(rowsOf(page, 'Timers'), /^delayed\/.* in (59 min|1 h)/);
+    await expectText(rowsOf(page, 'Timers'), /^delayed\/.* in (59m|1h)/);
   });
 
   test('shows a schedule with its next runs, and runs, pauses and deletes it', async () => {
@@ -151,7 +151,7 @@ export function stateCases(scene: () => Scene): void {
       [`${at('kv', 'carts')}?key=${long}`]: `Never Value "${long}"`,
       [at('locks')]: `${long} ${long} in `,
       [`${at('timers', long)}?key=${long}`]: `Payload "${long}"`,
-      [`${at('schedules')}?name=${long}`]: 'Every 1 h',
+      [`${at('schedules')}?name=${long}`]: 'Every 1h',
     };
     for (const [address, loaded] of Object.entries(views)) {
       await page.evaluate(`location.hash = ${JSON.stringify(address)}`);

@@ -24,5 +24,7 @@ test('advance waits for the verification of a token', async () => {
 });
 
 test('advance waits for the inflation of a body', async () => {
-  expect(await statusAfterAdvance({}, { body: gzipSync(PUSH) })).toBe(201);
+  expect(
+    await statusAfterAdvance({}, { body: gzipSync(PUSH), headers: { 'content-encoding': 'gzip' } }),
+  ).toBe(201);
 });

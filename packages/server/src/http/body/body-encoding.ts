@@ -2,7 +2,8 @@
 // and UTF-16, which Windows PowerShell writes, is converted. The size limit and the memory budget apply
 // to the result.
 
-import { BrokerError, ignoredValue, quoted } from '@queen-ts/protocol';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
+import { BrokerError, quoted } from '@queen-ts/protocol';
 import { createGunzip } from 'node:zlib';
 import { inBackground } from '../../system/background-calls.ts';
 import { BodyBytes } from './body-bytes.ts';
@@ -10,12 +11,15 @@ import { bodyTooLarge } from './body.ts';
 import type { Reservation } from '../budgets/byte-budget.ts';
 import { requestHeader } from '../exchange.ts';
 import type { Exchange } from '../exchange.ts';
-import { hasInput, warn } from '../input/warn.ts';
+import { hasInput } from '../input/warn.ts';
 
 const OPEN_OBJECT = 0x7b;
 /** The first byte of the binary forms. */
 const LETTER_Q = 0x51;
 const INFLATE_CHUNK_BYTES = 64 * 1024;
+
+/** Other names are ignored: some clients declare ISO-8859-1 by default, whatever they send. */
+const UTF16_CHARSET = /;\s*charset="?(utf-16(?:[lb]e)?)/i;
 
 const GZIP = /^(?:x-)?gzip$/;
 /** No compression. Clients put the name of a character set here by mistake. */
@@ -44,12 +48,10 @@ export async function decodeBody(
     const message = `Content-Encoding ${quoted(coding)} is not supported: send gzip or no compression`;
     throw new BrokerError('unsupported_encoding', message);
   }
-  // No JSON text starts with these bytes, so they decide, with or without the header.
-  if (sent[0] === 0x1f && sent[1] === 0x8b) return toUtf8(await inflate(sent, limits), limits);
-  if (GZIP.test(coding)) {
-    warn(exchange, ignoredValue('Content-Encoding is ignored: the body is not gzip'));
-  }
-  return toUtf8(sent, limits);
+  const body = GZIP.test(coding) ? await inflate(sent, limits) : sent;
+  const declared = UTF16_CHARSET.exec(requestHeader(exchange, 'content-type') ?? '')?.[1];
+  const encoding = getBOMEncoding(body) ?? declared;
+  return encoding === undefined ? body : toUtf8(body, encoding, limits);
 }
 
 /** Inflates chunk by chunk off the event loop, so a small body cannot take memory before it is counted. */
@@ -73,34 +75,33 @@ async function inflate(
     }
   } catch (cause) {
     if (cause instanceof BrokerError) throw cause;
-    throw new BrokerError('bad_body', 'the gzip body is damaged or truncated', { cause });
+    throw new BrokerError(
+      'bad_body',
+      'the body is not gzip, or is damaged: check its Content-Encoding',
+      { cause },
+    );
   } finally {
     gunzip.destroy();
   }
 }
 
-async function toUtf8(body: Uint8Array, { bytesMax, reservation }: Limits): Promise<Uint8Array> {
-  const [first, second, third, fourth] = body;
-  if (first === 0xef && second === 0xbb && third === 0xbf) return body.subarray(3);
-  // JSON starts with an ASCII character, so without a mark the zero byte tells the byte order.
-  const isLittleEndian = (first === 0xff && second === 0xfe) || second === 0;
-  const isBigEndian = (first === 0xfe && second === 0xff) || first === 0;
-  if (!isLittleEndian && !isBigEndian) return body;
-  if ((isLittleEndian && isBigEndian) || (third === 0 && fourth === 0)) {
-    throw new BrokerError('unsupported_encoding', 'UTF-32 is not supported: send UTF-8');
-  }
+async function toUtf8(
+  body: Uint8Array,
+  encoding: string,
+  { bytesMax, reservation }: Limits,
+): Promise<Uint8Array> {
   // Two bytes become at most three.
   await reservation.widen(reservation.bytes + Math.ceil(body.byteLength * 1.5));
-  const utf8 = new TextEncoder().encode(utf16Text(body, isLittleEndian ? 'utf-16le' : 'utf-16be'));
+  const utf8 = new TextEncoder().encode(textOf(body, encoding));
   if (utf8.byteLength > bytesMax) throw bodyTooLarge(bytesMax);
   return utf8;
 }
 
-function utf16Text(body: Uint8Array, encoding: string): string {
+function textOf(body: Uint8Array, encoding: string): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(body);
   } catch (cause) {
-    const message = 'the body starts like UTF-16 but is not valid UTF-16: send JSON in UTF-8';
+    const message = `the body is not valid ${encoding.toUpperCase()}: send JSON in UTF-8`;
     throw new BrokerError('bad_body', message, { cause });
   }
 }
