@@ -63,7 +63,7 @@ const BACKLOG = 4096;
 /** How often idle connections are looked for while closing. */
 const CLOSE_POLL_MS = 20;
 
-/** While closing, a connection gets this long to begin its first request. Node does not count it as idle. */
+/** While closing, a connection gets this long to begin its first request. */
 const FIRST_REQUEST_MS = 1000;
 
 /** The request handler: a Hono app's `fetch`. */
@@ -206,6 +206,13 @@ export class HttpServer {
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true;
     const server = this.#server;
+    const findUnused = (): Socket[] =>
+      [...this.#connections.sockets].filter((socket) => socket.bytesRead === 0);
+    // Node counts an unused connection as idle, also in `close`, although its request may be on the way.
+    const closeIdle = server.closeIdleConnections.bind(server);
+    server.closeIdleConnections = () => {
+      if (findUnused().length === 0) closeIdle();
+    };
     const closed = new Promise<void>((resolve) => {
       server.close(() => resolve());
     });
@@ -214,7 +221,7 @@ export class HttpServer {
     // A connection becomes idle when its response is out; Node looks for those only once by itself.
     const poll = setInterval(() => server.closeIdleConnections(), CLOSE_POLL_MS);
     const unused = setTimeout(() => {
-      for (const socket of this.#connections.sockets) if (socket.bytesRead === 0) socket.destroy();
+      for (const socket of findUnused()) socket.destroy();
     }, FIRST_REQUEST_MS);
     const force = setTimeout(() => {
       server.closeAllConnections();
