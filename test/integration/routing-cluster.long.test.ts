@@ -15,7 +15,9 @@ it('every match arrives once and in order, and every member has the same feed', 
   const clients = followers.map(
     (id) => new Queen({ url: cluster.member(id).url, handleSignals: false }),
   );
-  onTestFinished(async () => void (await Promise.all(clients.map((it) => it.close()))));
+  onTestFinished(async () => {
+    await Promise.all(clients.map((it) => it.close()));
+  });
   const [queen] = clients as [Queen];
   await queen.queue('orders').create();
   await queen

@@ -19,17 +19,17 @@ const TIME_LIMIT_MS = 3_000_000 + SEQUENCES * 800;
 describe('the engine', () => {
   it(
     `answers, stores and wakes like the naive model (QUEEN_TEST_SEED=${SEED})`,
-    () => {
+    async () => {
       const search = { sequences: SEQUENCES, seed: SEED, maxCommands: MAX_COMMANDS };
-      const report = searchDifference({ ...search, timeLimitMs: TIME_LIMIT_MS });
+      const report = await searchDifference({ ...search, timeLimitMs: TIME_LIMIT_MS });
       expect(report, report).toBeUndefined();
     },
     TIME_LIMIT_MS + 30_000,
   );
 
-  it('is searched mostly at the newest cluster version, and also at the last released one', () => {
+  it('is searched mostly at the newest cluster version, and also at the last released one', async () => {
     // The smallest search of CI, with its default seed.
-    const sample = fc.sample(sequences(MAX_COMMANDS), { seed: 20_260, numRuns: 25 });
+    const sample = await fc.sample(sequences(MAX_COMMANDS), { seed: 20_260, numRuns: 25 });
     const countAt = (version: number): number =>
       sample.filter(({ clusterVersion }) => clusterVersion === version).length;
     const others = Array.from({ length: CLUSTER_VERSION_MAX }, (_, version) => countAt(version));
@@ -37,9 +37,11 @@ describe('the engine', () => {
     expect(countAt(CLUSTER_VERSION_MAX - 1)).toBeGreaterThan(0);
   });
 
-  it('is not said to agree on sequences that there was no time for', () => {
+  it('is not said to agree on sequences that there was no time for', async () => {
     const search = { sequences: 1_000_000, seed: SEED, maxCommands: 20, timeLimitMs: 50 };
-    expect(searchDifference(search)).toMatch(/^only \d+ of 1000000 sequences ran within 50 ms/);
-    expect(searchDifference({ ...search, timeLimitMs: 0 })).toMatch(/^only 0 of 1000000 /);
+    expect(await searchDifference(search)).toMatch(
+      /^only \d+ of 1000000 sequences ran within 50 ms/,
+    );
+    await expect(searchDifference({ ...search, timeLimitMs: 0 })).rejects.toThrow('after 0 tests');
   });
 });

@@ -3,7 +3,7 @@
 
 import { caseCount } from '@queen-ts/base/testing';
 import * as fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { it } from 'vitest';
 import { testSeed } from '../support/seeds.ts';
 import { HistoryRun } from './pop-mode/run-history.ts';
 import { histories } from './pop-mode/sequences.ts';
@@ -17,16 +17,13 @@ const TIME_LIMIT_MS = 1_800_000 + HISTORIES * 400;
 
 it(
   `a group in pop mode behaves like the naive one (QUEEN_TEST_SEED=${SEED})`,
-  () => {
+  async () => {
     const property = fc.property(histories(STEPS_MAX), (history) => new HistoryRun(history).run());
-    const details = fc.check(property, {
+    await fc.assert(property, {
       seed: SEED,
       numRuns: HISTORIES,
-      interruptAfterTimeLimit: TIME_LIMIT_MS,
+      plugins: [fc.interruptAfterTimeLimit(TIME_LIMIT_MS, { failOnInterrupt: true })],
     });
-    const what = details.errorInstance instanceof Error ? details.errorInstance.message : '';
-    expect(details.counterexample, what).toBeNull();
-    expect(details.numRuns).toBe(HISTORIES);
   },
   TIME_LIMIT_MS + 30_000,
 );

@@ -17,15 +17,21 @@ export interface Search {
 }
 
 /** Undefined when all sequences were run and agreed, else the report: of the shrunk counter-example, or of too few. */
-export function searchDifference(search: Search): string | undefined {
+export async function searchDifference(search: Search): Promise<string | undefined> {
   const property = fc.property(sequences(search.maxCommands), (sequence) => {
     new SequenceRun(sequence).run();
   });
-  const details = fc.check(property, {
+  const finished = Promise.withResolvers<fc.RunDetails<[Sequence]>>();
+  await fc.assert(property, {
     seed: search.seed,
     numRuns: search.sequences,
-    interruptAfterTimeLimit: search.timeLimitMs,
+    noDefaultPlugins: true,
+    plugins: [
+      fc.interruptAfterTimeLimit(search.timeLimitMs),
+      () => ({ onAllRunsComplete: finished.resolve }),
+    ],
   });
+  const details = await finished.promise;
   if (details.counterexample !== null) {
     const [sequence] = details.counterexample;
     return describeFailure(sequence, `seed ${search.seed}, sequence ${details.numRuns}`);

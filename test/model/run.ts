@@ -24,7 +24,7 @@ const maxCommands = whole('max-commands', values['max-commands']);
 for (let done = 0; done < total; done += BATCH) {
   const seed = firstSeed + done / BATCH;
   const sequences = Math.min(BATCH, total - done);
-  const report = searchDifference({ sequences, seed, maxCommands, timeLimitMs: BATCH_MS });
+  const report = await searchDifference({ sequences, seed, maxCommands, timeLimitMs: BATCH_MS });
   if (report !== undefined) {
     process.stderr.write(`${report}\n`);
     process.exitCode = 1;

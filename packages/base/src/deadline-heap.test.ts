@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DeadlineHeap } from './deadline-heap.ts';
 
-test('shows the earliest deadline after any additions and removals', () => {
+test('shows the earliest deadline after any additions and removals', async () => {
   const steps = fc.array(fc.tuple(fc.nat(2), fc.nat(50)), { maxLength: 200, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (operations) => {
       const heap = new DeadlineHeap();
       const items = [];

@@ -6,9 +6,9 @@ import { SharedRing } from './shared-ring.ts';
 
 const KIB = 1024;
 
-test('an allocation keeps its bytes until its last release, in any order of releases', () => {
+test('an allocation keeps its bytes until its last release, in any order of releases', async () => {
   const step = fc.record({ size: fc.integer({ min: 8 * KIB, max: 32 * KIB }), freed: fc.nat(20) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: 'large', maxLength: 200 }), (steps) => {
       const ring = SharedRing.ofSize(256 * KIB);
       const held = [];

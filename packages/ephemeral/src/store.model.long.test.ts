@@ -304,7 +304,7 @@ class Run {
 }
 
 describe('a store', () => {
-  test('does what a plain model does', () => {
+  test('does what a plain model does', async () => {
     const options = fc.record({
       maxLength: fc.integer({ min: 3, max: 20 }),
       maxBytes: fc.constantFrom(200, 4000, 100_000),
@@ -328,6 +328,6 @@ describe('a store', () => {
         expect(run.store.bytes).toBe(2050 + groups * 1026);
       },
     );
-    fc.assert(property, { seed: SEED, numRuns: RUNS });
+    await fc.assert(property, { seed: SEED, numRuns: RUNS });
   });
 });

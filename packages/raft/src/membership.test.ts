@@ -25,8 +25,8 @@ const MEMBERSHIP = fc
   .map(membershipOf);
 
 describe('the membership codec', () => {
-  it('returns what it was given, and equal bytes for equal members', () => {
-    fc.assert(
+  it('returns what it was given, and equal bytes for equal members', async () => {
+    await fc.assert(
       fc.property(MEMBERSHIP, (membership) => {
         const bytes = encodeMembership(membership);
         expect(decodeMembership(bytes)).toEqual(membership);
@@ -87,9 +87,9 @@ describe('changedMembership', () => {
     );
   });
 
-  it('never makes two sets of voters whose majorities could miss each other', () => {
+  it('never makes two sets of voters whose majorities could miss each other', async () => {
     const kinds = fc.constantFrom('addLearner', 'promote', 'demote', 'remove');
-    fc.assert(
+    await fc.assert(
       fc.property(MEMBERSHIP, kinds, fc.nat(), (membership, kind, pick) => {
         const member = membership.members[pick % Math.max(1, membership.members.length)];
         const id = member?.id ?? toNodeId(1);

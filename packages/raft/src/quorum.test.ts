@@ -15,9 +15,9 @@ describe('majorityOf', () => {
 });
 
 describe('reachedByMajority', () => {
-  it('agrees with trying every value, over random voters', () => {
+  it('agrees with trying every value, over random voters', async () => {
     const values = fc.array(fc.nat({ max: 12 }), { minLength: 1, maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (indexes) => {
         const isReached = (index: number): boolean =>
           indexes.filter((value) => value >= index).length > indexes.length / 2;
@@ -36,8 +36,8 @@ describe('reachedByMajority', () => {
 });
 
 describe('electionOutcome', () => {
-  it('agrees with trying every completion of the open votes', () => {
-    fc.assert(
+  it('agrees with trying every completion of the open votes', async () => {
+    await fc.assert(
       fc.property(VOTES, fc.boolean(), (votes, isUnanimous) => {
         const needed = isUnanimous ? votes.length : majorityOf(votes.length);
         const wins = completionsOf(votes).map(

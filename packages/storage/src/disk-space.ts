@@ -1,6 +1,5 @@
 // The size of a file system, and how much of it is used.
 
-import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 
 /** Blocks that are reserved for root count as neither used nor free. */
@@ -13,9 +12,8 @@ export interface DiskSpace {
 
 /** Queries the file system that holds `path`. */
 export async function readDiskSpace(path: string): Promise<DiskSpace> {
-  const stats: StatsFs & { readonly frsize?: number } = await statfs(path);
-  const { frsize = 0, bsize, blocks, bfree, bavail } = stats;
-  // The counts are in units of `frsize`, which Node has from 24.16 and 26.1. On virtiofs, `bsize` is far larger.
+  const { frsize, bsize, blocks, bfree, bavail } = await statfs(path);
+  // The counts are in units of `frsize`, which Node has from 26.1 on. On virtiofs, `bsize` is far larger.
   const unit = frsize > 0 ? frsize : bsize;
   return {
     totalBytes: blocks * unit,

@@ -24,24 +24,24 @@ import {
 /** `toEqual` is slow on large arrays. */
 const text = (bytes) => Buffer.from(bytes).toString('latin1');
 
-test('the header of a checkpoint', () => {
-  forAll(fc.tuple(CHECKPOINT_HEADER, fc.boolean()), ([header, hasAttachments]) => {
+test('the header of a checkpoint', async () => {
+  await forAll(fc.tuple(CHECKPOINT_HEADER, fc.boolean()), ([header, hasAttachments]) => {
     expect(checkpoint.decodeHeader(checkpoint.encodeHeader(header, hasAttachments))).toEqual(
       header,
     );
   });
 });
 
-test('the description of a checkpoint', () => {
-  forAll(DESCRIPTION, (it) => {
+test('the description of a checkpoint', async () => {
+  await forAll(DESCRIPTION, (it) => {
     expect(checkpoint.decodeDescription(checkpoint.encodeDescription(it), it.meta.index)).toEqual(
       it,
     );
   });
 });
 
-test('a packed record', () => {
-  forAll(fc.tuple(FIXED_FIELDS, PACKED_FIELDS, CONTENT), ([fields, packed, head]) => {
+test('a packed record', async () => {
+  await forAll(fc.tuple(FIXED_FIELDS, PACKED_FIELDS, CONTENT), ([fields, packed, head]) => {
     const fixed = { ...fields, headBytes: head.length };
     const value = encodePackedRecord(fixed, packed, { head, compressor: new Compressor(1) });
     const { checksum, slicesBytes, ...rest } = packed;
@@ -53,14 +53,14 @@ test('a packed record', () => {
   });
 });
 
-test('a slice: whole, sparse or split, and compressed or not', () => {
+test('a slice: whole, sparse or split, and compressed or not', async () => {
   const key = { index: 2 ** 40, chunk: 3 };
   const comparable = ({ bytes, ...rest }) => {
     const { runs = [0, bytes.length] } = rest;
     const kept = runs.flatMap((at, i) => (i % 2 ? [] : text(bytes.subarray(at, runs[i + 1]))));
     return { ...rest, kept };
   };
-  forAll(fc.tuple(SLICE, fc.boolean(), uint(16)), ([slice, compresses, cut]) => {
+  await forAll(fc.tuple(SLICE, fc.boolean(), uint(16)), ([slice, compresses, cut]) => {
     const isSplit = slice.runs === undefined && cut > 0 && cut < slice.bytes.length;
     const value = encodeSlice(
       key,
@@ -72,9 +72,9 @@ test('a slice: whole, sparse or split, and compressed or not', () => {
   });
 });
 
-test("the rows of a segment's directory, in every width", () => {
+test("the rows of a segment's directory, in every width", async () => {
   const range = fc.oneof(fc.constantFrom(0, 2 ** 8, 2 ** 16, 2 ** 32), UINT);
-  forAll(listOf(ROW.FAMILY, fc.tuple(UINT, range, fc.nat(1))), (columns) => {
+  await forAll(listOf(ROW.FAMILY, fc.tuple(UINT, range, fc.nat(1))), (columns) => {
     const values = columns.map(([least, span, less]) => [least + span, least + less]);
     // No two rows of a directory are equal.
     values[0][0] += 2;

@@ -64,7 +64,9 @@ test('a node above the planned size stays out through an election and its restar
   const nodes = places.map((place) =>
     memberAt(place, places.slice(0, Math.max(3, place.id)), { QUEEN_RAFT_AUTO_JOIN: 'true' }),
   );
-  onTestFinished(async () => void (await Promise.all(nodes.map((it) => it.dispose()))));
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((it) => it.dispose()));
+  });
   const [founders, late] = [nodes.slice(0, 3), nodes[3]];
   const run = async (...args) =>
     expect(await cli(...args, '--url', nodes[0].url)).toMatchObject({ code: 0 });

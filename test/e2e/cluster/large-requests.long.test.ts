@@ -59,7 +59,9 @@ test('records of more than a MiB travel in checkpoints, snapshots and backups, a
   });
   expect(await cli('backup', 'verify', backup)).toMatchObject({ code: 0 });
   const filling = [{ queue: 'filling', payload: 'f'.repeat(2_000_000) }];
-  await untilPurged(leader, lastLogIndex, async () => void (await leader.client.push(filling)));
+  await untilPurged(leader, lastLogIndex, async () => {
+    await leader.client.push(filling);
+  });
   const { committedIndex } = await logStatus(leader);
   await follower.start();
   await eventually(

@@ -36,10 +36,7 @@ const MACHINE_ENV = {
 };
 
 /** Returns a folder that `build` has filled, and that the test files of this run share. */
-function oncePerRun(
-  name: string,
-  build: (folder: string) => Promise<unknown>,
-): Promise<string> {
+function oncePerRun(name: string, build: (folder: string) => Promise<unknown>): Promise<string> {
   return builtOnce(join(process.env['QUEEN_TEST_RUN_FOLDER']!, name), build);
 }
 

@@ -155,7 +155,7 @@ async function send({ broker }: Cli, method: string, path: string, body?: object
 
 /** Every second queue is a topic. */
 async function configure(cli: Cli, seed: number): Promise<void> {
-  for (const [i, it] of fc.sample(SETTINGS, { seed, numRuns: NAMES.length }).entries()) {
+  for (const [i, it] of (await fc.sample(SETTINGS, { seed, numRuns: NAMES.length })).entries()) {
     const queue = NAMES[i]!;
     const group = `/consumer-groups/g/queues/${queue}`;
     const topic =

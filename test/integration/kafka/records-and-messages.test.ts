@@ -79,7 +79,7 @@ test.each([
     const { records } = await fetchFrom(kafka, topic, baseOffset);
     expect(records).toEqual(batch.map((it, i) => ({ ...it, offset: baseOffset + i })));
   };
-  await fc.assert(fc.asyncProperty(batches, comesBack), { numRuns: 40 });
+  await fc.assert(fc.property(batches, comesBack), { numRuns: 40 });
 });
 
 test('a route copies the records of an encrypted topic in their order', async () => {

@@ -179,7 +179,12 @@ describe('prefetching', () => {
   /** A client on whose clock a pop with an ack takes 10 ms. */
   function slowNetwork() {
     const timers = new ManualTimers();
-    const client = tapped((it) => void (isByLease(it) && timers.advance(10)), { timers });
+    const client = tapped(
+      (it) => {
+        if (isByLease(it)) timers.advance(10);
+      },
+      { timers },
+    );
     const widest = () =>
       Math.max(...client.sent('/').map(({ url }) => Number(url.searchParams.get('partitions'))));
     return { ...client, timers, widest };

@@ -101,7 +101,7 @@ test.each(KINDS)(
     await using broker = await createTestFollower({ now: START_MS, env });
     const { client: queen, clock } = broker;
     let caseNumber = 0;
-    const property = fc.asyncProperty(CASE, async (given) => {
+    const property = fc.property(CASE, async (given) => {
       const { gracePeriod, byEventTime, batchSize, padding, events } = given;
       const name = `case-${(caseNumber += 1)}`;
       for (const [id, { key, pauseMs, skewMs }] of events.entries()) {

@@ -41,8 +41,10 @@ export function* work(scene: Scene): Script {
   checkJobs(scene, outcome);
   if (outcome.attempts?.[0]?.expiriesLeft) scene.spared.set(leaseText(outcome.leaseId), options);
   if (dice.chance(0.25)) return;
-  if (dice.chance(0.05))
-    return void (yield* submit({ kind: 'release', leaseId: pop.leaseId }, null));
+  if (dice.chance(0.05)) {
+    yield* submit({ kind: 'release', leaseId: pop.leaseId }, null);
+    return;
+  }
   const status = dice.weighted([
     ['completed', 6],
     ['failed', 4],

@@ -70,7 +70,10 @@ export class Subject {
   *#pop(partition: string): Script {
     const scene = this.#scene;
     const { dice } = scene;
-    if (this.name !== 'eve') return void (yield* this.consume(scene.queue()));
+    if (this.name !== 'eve') {
+      yield* this.consume(scene.queue());
+      return;
+    }
     const fields: PopFields = {
       queue: scene.queue(),
       partition,

@@ -25,8 +25,8 @@ export function recordOf<T = never>(
 }
 
 /** Checks 100 generated cases, with the seed of the test run. */
-export function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => void): void {
-  fc.assert(
+export async function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => void): Promise<void> {
+  await fc.assert(
     fc.property(values, (value) => {
       check(value);
     }),

@@ -47,7 +47,9 @@ export function iterateMessages(
     void stop?.();
     return finish(value);
   };
-  const dispose = async (): Promise<void> => void (await generator.return());
+  const dispose = async (): Promise<void> => {
+    await generator.return();
+  };
   return Object.assign(generator, { [Symbol.asyncDispose]: dispose });
 }
 

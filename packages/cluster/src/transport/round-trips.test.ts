@@ -37,17 +37,17 @@ test.each([
     snapshots.encodeSnapshotResponse,
     snapshots.decodeSnapshotResponse,
   ],
-])('%s', (_name, values, encode, decode) => {
-  forAll(values, (value) => expect(decode(encode(value))).toEqual(value));
+])('%s', async (_name, values, encode, decode) => {
+  await forAll(values, (value) => expect(decode(encode(value))).toEqual(value));
 });
 
 test.each([
   ['request', REQUEST, encodeRequest],
   ['response', RESPONSE, encodeResponse],
-])('the frames of a %s', (name, values, encode) => {
+])('the frames of a %s', async (name, values, encode) => {
   // `toEqual` is slow on large arrays.
   const comparable = (it) => ({ ...it, bytes: Buffer.from(it.bytes).toString('latin1') });
-  forAll(values, (value) => {
+  await forAll(values, (value) => {
     const arrived = [];
     const reader = readerFor('bulk', PARTIES, { [name]: (it) => arrived.push(it) });
     reader.push(framesOf(encode(value)).bytes);
@@ -55,8 +55,8 @@ test.each([
   });
 });
 
-test('the outcome of a pop', () => {
-  forAll(fc.tuple(POP_OUTCOME, VERSION), ([value, version]) => {
+test('the outcome of a pop', async () => {
+  await forAll(fc.tuple(POP_OUTCOME, VERSION), ([value, version]) => {
     const response = { index: 7, value };
     expect(calls.decodeResponse(calls.encodeResponse(response, version), version)).toEqual(
       response,
@@ -64,8 +64,8 @@ test('the outcome of a pop', () => {
   });
 });
 
-test('an error', () => {
-  forAll(fc.tuple(BROKER_ERROR, VERSION), ([error, version]) => {
+test('an error', async () => {
+  await forAll(fc.tuple(BROKER_ERROR, VERSION), ([error, version]) => {
     expect(() => calls.decodeResponse(calls.encodeError(error, version), version)).toThrow(
       expect.objectContaining({
         ...Object.fromEntries(Object.entries(error)),

@@ -18,34 +18,34 @@ import { Timers } from './timers/state.ts';
 /** The tables need only a budget from the state. */
 const STATE = { feature: () => ({ usedBytes: 0 }) };
 
-test('a job', () => {
-  forAll(JOB, (job) => {
+test('a job', async () => {
+  await forAll(JOB, (job) => {
     const row = encodeJob(job);
     expect(decodeJob(job.serial, row)).toEqual(job);
     expect(decodeJobHead(row)).toEqual({ state: job.state, flags: job.flags });
   });
 });
 
-test('a schedule', () => {
+test('a schedule', async () => {
   const schedules = new Schedules(STATE);
   const key = tableKey('tenant', 'name');
-  forAll(SCHEDULE, (row) => {
+  await forAll(SCHEDULE, (row) => {
     schedules.put(key, row);
     expect(schedules.get(key)).toEqual(row);
   });
 });
 
-test('the row of a timer', () => {
+test('the row of a timer', async () => {
   const timers = new Timers(STATE);
   const key = delayedKey('tenant', 'queue', 'name');
-  forAll(TIMER_ROW, (row) => {
+  await forAll(TIMER_ROW, (row) => {
     timers.put({ ...row, key });
     expect(timers.get(key)).toEqual({ ...row, key });
   });
 });
 
-test('the record of a timer', () => {
-  forAll(fc.tuple(TIMER_RECORD, fc.nat(300)), ([record, start]) => {
+test('the record of a timer', async () => {
+  await forAll(fc.tuple(TIMER_RECORD, fc.nat(300)), ([record, start]) => {
     const writer = new ByteWriter();
     writer.reserve(start);
     const row = { entryIndex: 1, ...writeRecord(writer, record) };
@@ -53,12 +53,12 @@ test('the record of a timer', () => {
   });
 });
 
-test('a survivor of compaction', () => {
-  forAll(SURVIVOR, (it) => {
+test('a survivor of compaction', async () => {
+  await forAll(SURVIVOR, (it) => {
     expect(decodeSurvivor({ key: placeKeyOf(it), value: encodeSurvivor(it) })).toEqual(it);
   });
 });
 
-test('an erasure mark', () => {
-  forAll(ERASURE_MARK, (mark) => expect(decodeMark(encodeMark(mark))).toEqual(mark));
+test('an erasure mark', async () => {
+  await forAll(ERASURE_MARK, (mark) => expect(decodeMark(encodeMark(mark))).toEqual(mark));
 });

@@ -49,8 +49,8 @@ describe.each(WEAK_HASHES)('with $name', ({ hash }) => {
   });
 });
 
-test('any text is found again byte for byte @slow', () => {
-  fc.assert(
+test('any text is found again byte for byte @slow', async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.tuple(fc.nat(2), fc.string({ unit: 'binary', maxLength: 30 })), {
         maxLength: 40,

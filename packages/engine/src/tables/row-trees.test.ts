@@ -6,7 +6,7 @@ import { RowTrees } from './row-trees.ts';
 
 const step = fc.record({ row: fc.integer({ min: 1, max: 60 }), set: fc.nat(2), key: fc.nat(20) });
 
-test('sets count and search as sorted lists do', () => {
+test('sets count and search as sorted lists do', async () => {
   const property = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
     const rows = new Map<number, (typeof steps)[number]>();
     const trees = new RowTrees({ get: (row) => rows.get(row)!.key }, 7);
@@ -29,7 +29,7 @@ test('sets count and search as sorted lists do', () => {
       ]);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
 });
 
 test('rows that arrive in order form a shallow tree', () => {

@@ -4,7 +4,7 @@ import { SortedRows } from './sorted-rows.ts';
 
 const order = (a, b) => a[0] - b[0] || a[1] - b[1] || a[2] - b[2];
 
-it('does what a sorted list does, across splits and merges', () => {
+it('does what a sorted list does, across splits and merges', async () => {
   const run = fc.tuple(
     fc.boolean(),
     fc.nat(3),
@@ -12,7 +12,7 @@ it('does what a sorted list does, across splits and merges', () => {
     fc.nat(700),
     fc.constantFrom(1, -1, 3),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 25, size: 'max' }), (runs) => {
       const budget = { usedBytes: 0 };
       const index = new SortedRows(3, budget);

@@ -102,7 +102,7 @@ test('only records without a timestamp of their own are marked as having the app
   ]);
 });
 
-test('a message gives the same record after any other of its block', () => {
+test('a message gives the same record after any other of its block', async () => {
   const payload = fc.constantFrom('"YQ=="', '"a\\nb"', '""', 'null', '', '1');
   const text = { 'kafka.value': 'text' };
   const headers = fc.constantFrom(
@@ -115,7 +115,7 @@ test('a message gives the same record after any other of its block', () => {
     { 'kafka.timestamp': '1' },
     { 'kafka.timestamp': '2' },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(payload, headers), { minLength: 10 }), (messages) => {
       const together = recordsOf(batchesOf(messages.map(([value, it]) => [value, stored(it)])));
       expect(together).toEqual(messages.map((it, offset) => ({ ...recordOf(...it), offset })));

@@ -93,7 +93,7 @@ test('refuses more elements than a message may have, and a string that it could 
   expect(() => new Decoder(malformed).read(STRING, FIXED)).toThrow('longer than 32767 bytes');
 });
 
-test('a damaged request is decoded or refused with a CodecError', () => {
+test('a damaged request is decoded or refused with a CodecError', async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
   const property = fc.property(fc.constantFrom(...VERSIONS), changes, ([api, version], edits) => {
     const encoding = versionOf(api, version);
@@ -106,7 +106,7 @@ test('a damaged request is decoded or refused with a CodecError', () => {
       return error instanceof CodecError;
     }
   });
-  fc.assert(property, { numRuns: 3000 });
+  await fc.assert(property, { numRuns: 3000 });
 });
 
 test('puts large chunks into a response without copying them', () => {

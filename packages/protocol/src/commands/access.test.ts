@@ -39,12 +39,12 @@ test('the key of an access ignores the order of grants, and nothing else', () =>
   expect(new Set([keyOf(), keyOf([]), keyOf(['x', 'y']), keyOf(['x,y'])]).size).toBe(4);
 });
 
-test('a key gives back its tenant and its name, whatever characters they have', () => {
+test('a key gives back its tenant and its name, whatever characters they have', async () => {
   // The second half of U+1F400 is the code unit that separates the parts of a key.
   const part = fc.constantFrom('a', '\u{1F400}', '/', ':');
   const tenants = fc.oneof(fc.constant(DEFAULT_TENANT), fc.string({ unit: part, minLength: 1 }));
   const names = fc.string({ unit: fc.oneof(part, fc.constantFrom('\uDC00', '\uD83D', '\0')) });
-  fc.assert(
+  await fc.assert(
     fc.property(tenants, names, (tenant, name) => {
       expect(splitTenantKey(tenantKey(tenant, name))).toEqual({ tenant, name });
     }),

@@ -31,14 +31,14 @@ const SOME_ITEMS = ACK_COMMAND.chain((ack) =>
   fc.tuple(fc.constant(ack), fc.subarray([...ack.statuses.keys()], { minLength: 1 })),
 );
 
-test('the items of an ack without receipts', () => {
-  forAll(SOME_ITEMS, ([ack, positions]) => {
+test('the items of an ack without receipts', async () => {
+  await forAll(SOME_ITEMS, ([ack, positions]) => {
     expect(ackOfItems(ack, positions)).toEqual(picked(ack, positions));
   });
 });
 
-test('the items of an ack with receipts', () => {
-  forAll(SOME_ITEMS, ([command, positions]) => {
+test('the items of an ack with receipts', async () => {
+  await forAll(SOME_ITEMS, ([command, positions]) => {
     const items = positions.map((position) => ({ position, fields: [] }));
     // A receipt takes the place of the lease, and its group decides about late acks.
     const kept = without(['kind', 'leaseKinds', 'leaseIds', 'acceptsLate'], command);
@@ -48,19 +48,19 @@ test('the items of an ack with receipts', () => {
   });
 });
 
-test('the parts of a push', () => {
+test('the parts of a push', async () => {
   // push-parts.test.ts follows these to the items.
   const layout = ['queues', 'body', 'text', 'itemColumns', 'groupColumns', 'order', 'idBase'];
-  forAll(fc.tuple(PUSH_COMMAND, fc.integer({ min: 1, max: 4 })), ([push, groupsMax]) => {
+  await forAll(fc.tuple(PUSH_COMMAND, fc.integer({ min: 1, max: 4 })), ([push, groupsMax]) => {
     for (const { command, positions } of partsOfPush(push, groupsMax))
       expect(without(layout, command)).toEqual(picked(without(layout, push), positions));
   });
 });
 
-test('a staged batch of a Kafka transaction', () => {
+test('a staged batch of a Kafka transaction', async () => {
   // A record has none of these. `hasHeaders` only asks for a cluster version, which the Kafka port needs anyway.
   const unused = ['clientIds', 'delays', 'expectedOffsets', 'priorities', 'hasHeaders'];
-  forAll(fc.tuple(PUSH_COMMAND, fc.nat(2), fc.nat(1023)), ([push, sealing, lane]) => {
+  await forAll(fc.tuple(PUSH_COMMAND, fc.nat(2), fc.nat(1023)), ([push, sealing, lane]) => {
     const { itemColumns, groupColumns } = push;
     const minted = (value, at) =>
       ({

@@ -29,9 +29,9 @@ const IDLE_CURSOR: CursorPutEffect = {
   settledToExclusive: 0,
 };
 
-const EVERY_KIND = Object.values(CORE_EFFECTS).flatMap((it) =>
-  fc.sample(it, { seed: 1, numRuns: 2 }),
-);
+const EVERY_KIND = (
+  await Promise.all(Object.values(CORE_EFFECTS).map((it) => fc.sample(it, { seed: 1, numRuns: 2 })))
+).flat();
 
 function encode(effects: readonly Effect[]): Uint8Array {
   const writer = new EntryWriter();
@@ -50,8 +50,8 @@ function decode(head: Uint8Array): Effect[] {
 }
 
 describe('the head of an entry', () => {
-  test.each(Object.entries(EFFECT))('gives back %s as it was written', (_name, kind) => {
-    forAll(CORE_EFFECTS[kind], (effect) => {
+  test.each(Object.entries(EFFECT))('gives back %s as it was written', async (_name, kind) => {
+    await forAll(CORE_EFFECTS[kind], (effect) => {
       expect(decode(encode([effect, IDLE_CURSOR]))).toEqual([effect, IDLE_CURSOR]);
     });
   });
@@ -98,9 +98,9 @@ describe('the head of an entry', () => {
     expect(decode(writer.finish())).toEqual([{ kind: EFFECT.QUEUE_DELETE, queue: 5 }]);
   });
 
-  test('writes the terms of hand-outs once, unless one of them differs', () => {
+  test('writes the terms of hand-outs once, unless one of them differs', async () => {
     const anyPut = CORE_EFFECTS[EFFECT.HANDOUT_PUT];
-    const [put] = fc.sample(anyPut, 1);
+    const [put] = await fc.sample(anyPut, { numRuns: 1 });
     const writer = new EntryWriter();
     const shared = (effects: readonly Effect[]): Uint8Array => {
       writer.open({ nowUs: NOW_US, firstPartition: 12 });
@@ -111,7 +111,7 @@ describe('the head of an entry', () => {
     const effects = [put, IDLE_CURSOR, next, { ...next, partition: 10 }];
     expect(decode(shared(effects))).toEqual(effects);
     expect(shared(effects).length - encode(effects.slice(0, 2)).length).toBe(8);
-    forAll(fc.tuple(anyPut, anyPut), ([first, other]) => {
+    await forAll(fc.tuple(anyPut, anyPut), ([first, other]) => {
       const pairs = Object.keys({ ...first, ...other }).flatMap((name) => [
         first,
         { ...first, [name]: other[name] },

@@ -11,7 +11,7 @@ function read(text: string): unknown {
 }
 
 describe('readDocument', () => {
-  test('reads what JSON.parse reads, of any value with safe integers', () => {
+  test('reads what JSON.parse reads, of any value with safe integers', async () => {
     const { tree } = fc.letrec((tie) => ({
       tree: fc.oneof(
         { depthSize: 'small' },
@@ -27,7 +27,7 @@ describe('readDocument', () => {
       const text = JSON.stringify(value, null, space);
       expect(read(text)).toEqual(JSON.parse(text));
     });
-    fc.assert(property, { numRuns: 500, seed: 20_261_201 });
+    await fc.assert(property, { numRuns: 500, seed: 20_261_201 });
   });
 
   test.each(['1.0', '0.5', '1e3', '1E3', '-0.0', '9007199254740992', '-9007199254740993'])(

@@ -51,7 +51,7 @@ describe('a stored record', () => {
     expect(read(Buffer.from(bytes, 'hex'))).toEqual(row);
   });
 
-  test('keeps every string, integer and byte array', () => {
+  test('keeps every string, integer and byte array', async () => {
     const unit = fc.constantFrom('a', '\0', 'é', '€', '😀', '\uD800', '\uDC00', '\uFEFF', '\uFFFD');
     const values = fc.record({
       name: fc.string({ unit, maxLength: 300, size: 'max' }),
@@ -59,7 +59,7 @@ describe('a stored record', () => {
       delta: fc.maxSafeInteger(),
       data: fc.uint8Array({ maxLength: 300, size: 'max' }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (changed) => {
         expect(read(write({ ...row, ...changed }))).toEqual({ ...row, ...changed });
       }),

@@ -20,8 +20,8 @@ const PARTITION = fc.oneof(
   uint(47).map((it) => it + 2 ** 43),
 );
 
-test('JSON.parse reads what each method has written, wherever the buffer grows', () => {
-  forAll(
+test('JSON.parse reads what each method has written, wherever the buffer grows', async () => {
+  await forAll(
     fc.tuple(ANY_TEXT, INTEGER, PARTITION, fc.nat(600)),
     ([text, integer, number, sizeHint]) => {
       const writer = new JsonWriter(sizeHint);

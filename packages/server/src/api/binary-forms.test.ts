@@ -57,9 +57,9 @@ function described({ body, itemColumns, ...rest }) {
   return { ...rest, clientIds: undefined, items };
 }
 
-test.each([false, true])('a push (compressed: %s)', (isCompressed) => {
+test.each([false, true])('a push (compressed: %s)', async (isCompressed) => {
   let binaryCount = 0;
-  forAll(SDK_ITEMS, (items) => {
+  await forAll(SDK_ITEMS, (items) => {
     const body = binaryPushBody(connectionWith(isCompressed), encoded(items));
     if (body === undefined) return;
     binaryCount += 1;
@@ -68,9 +68,9 @@ test.each([false, true])('a push (compressed: %s)', (isCompressed) => {
   expect(binaryCount).toBeGreaterThan(30);
 });
 
-test('a transaction', () => {
+test('a transaction', async () => {
   let binaryCount = 0;
-  forAll(SDK_ITEMS, (items) => {
+  await forAll(SDK_ITEMS, (items) => {
     const body = binaryTransactionBody(connectionWith(true), encoded(items), () => '{}');
     if (body === undefined) return;
     binaryCount += 1;
@@ -123,13 +123,13 @@ function stored(writer, claim, { marks, baseOffset }) {
   };
 }
 
-test('a pop', () => {
+test('a pop', async () => {
   const blocks = fc.array(fc.record({ marks: MARKS, baseOffset: uint(47) }), {
     minLength: 7,
     maxLength: 7,
   });
   const pops = POP_OUTCOME.filter(({ claims }) => claims.length > 0);
-  forAll(fc.tuple(pops, blocks), ([pop, shapes]) => {
+  await forAll(fc.tuple(pops, blocks), ([pop, shapes]) => {
     const writer = new ByteWriter();
     const parts = pop.claims.map((claim, i) => stored(writer, claim, shapes[i]));
     const messages = parts.flatMap((it) => it.messages);

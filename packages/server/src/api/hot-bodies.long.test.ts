@@ -73,11 +73,11 @@ const ackItem = fc.record(
   { requiredKeys: ['transactionId', 'partitionId'] },
 );
 
-function check(
+async function check(
   body: fc.Arbitrary<unknown>,
   schema: z.ZodType,
   isTaken: (bytes: Uint8Array) => boolean,
-): { readonly taken: number; readonly refused: number } {
+): Promise<{ readonly taken: number; readonly refused: number }> {
   const counts = { taken: 0, refused: 0 };
   const agree = fc.property(mostly(body), (value) => {
     const json = JSON.stringify(value);
@@ -85,7 +85,7 @@ function check(
     expect(isTaken(new TextEncoder().encode(json)), `${json}: ${error?.message}`).toBe(success);
     counts[success ? 'taken' : 'refused'] += 1;
   });
-  fc.assert(agree, { numRuns: RUNS, seed: 20_261_130 });
+  await fc.assert(agree, { numRuns: RUNS, seed: 20_261_130 });
   return counts;
 }
 
@@ -96,15 +96,17 @@ function expectBoth({ taken, refused }: ReturnType<typeof check>): void {
 }
 
 describe('the schema takes exactly what the parser takes', () => {
-  test('of a push', () => {
+  test('of a push', async () => {
     const body = fc.record(
       { items: mostly(list(pushItem)), other: anything },
       { requiredKeys: [] },
     );
-    expectBoth(check(body, PushBody, (bytes) => parsePush(bytes, context).kind !== 'refused'));
+    expectBoth(
+      await check(body, PushBody, (bytes) => parsePush(bytes, context).kind !== 'refused'),
+    );
   });
 
-  test('of an ephemeral push', () => {
+  test('of an ephemeral push', async () => {
     const message = fc.record({ payload: anything }, { requiredKeys: [] });
     const body = fc.record(
       {
@@ -114,10 +116,12 @@ describe('the schema takes exactly what the parser takes', () => {
       },
       { requiredKeys: ['queue', 'messages'] },
     );
-    expectBoth(check(body, EphemeralPushBody, (bytes) => !('kind' in parseEphemeralPush(bytes))));
+    expectBoth(
+      await check(body, EphemeralPushBody, (bytes) => !('kind' in parseEphemeralPush(bytes))),
+    );
   });
 
-  test('of ephemeral acks', () => {
+  test('of ephemeral acks', async () => {
     const item = fc.record(
       {
         id: mostly(fc.constant('e:0:p:1.2')),
@@ -134,10 +138,12 @@ describe('the schema takes exactly what the parser takes', () => {
       },
       { requiredKeys: ['queue', 'acks'] },
     );
-    expectBoth(check(body, EphemeralAckBody, (bytes) => !('kind' in parseEphemeralAck(bytes))));
+    expectBoth(
+      await check(body, EphemeralAckBody, (bytes) => !('kind' in parseEphemeralAck(bytes))),
+    );
   });
 
-  test('of an ephemeral configuration', () => {
+  test('of an ephemeral configuration', async () => {
     const number = mostly(fc.constantFrom(0, 1, 70));
     const options = fc.record(
       {
@@ -157,10 +163,10 @@ describe('the schema takes exactly what the parser takes', () => {
       { requiredKeys: ['queue'] },
     );
     const isTaken = (bytes: Uint8Array): boolean => !('kind' in parseEphemeralConfigure(bytes));
-    expectBoth(check(body, EphemeralConfigureBody, isTaken));
+    expectBoth(await check(body, EphemeralConfigureBody, isTaken));
   });
 
-  test('of a configuration', () => {
+  test('of a configuration', async () => {
     const value = (absent: unknown): fc.Arbitrary<unknown> =>
       fc.constantFrom(absent, null, typeof absent === 'number' ? 70 : absent);
     const options = fc.record(
@@ -184,17 +190,21 @@ describe('the schema takes exactly what the parser takes', () => {
     );
     // Options beside `queue` are another form of the same, which the schema does not spell out.
     expectBoth(
-      check(body, ConfigureBody, (bytes) => parseConfigure(bytes, context).kind !== 'refused'),
+      await check(
+        body,
+        ConfigureBody,
+        (bytes) => parseConfigure(bytes, context).kind !== 'refused',
+      ),
     );
   });
 });
 
 describe('the parser takes all that the schema takes', () => {
-  const subset = (
+  const subset = async (
     body: fc.Arbitrary<unknown>,
     schema: z.ZodType,
     isTaken: (bytes: Uint8Array) => boolean,
-  ): number => {
+  ): Promise<number> => {
     let taken = 0;
     const property = fc.property(mostly(body), (value) => {
       const json = JSON.stringify(value);
@@ -202,18 +212,18 @@ describe('the parser takes all that the schema takes', () => {
       taken += 1;
       expect(isTaken(new TextEncoder().encode(json)), json).toBe(true);
     });
-    fc.assert(property, { numRuns: RUNS, seed: 20_261_130 });
+    await fc.assert(property, { numRuns: RUNS, seed: 20_261_130 });
     return taken;
   };
 
-  test('of an ack, where a bad item fails alone', () => {
+  test('of an ack, where a bad item fails alone', async () => {
     const group = mostly(fc.constantFrom('g', null));
     const batch = fc.record({ acknowledgments: list(ackItem), consumerGroup: group });
     const isTaken = (bytes: Uint8Array): boolean => parseAck(bytes, context).kind !== 'refused';
-    expect(subset(fc.oneof(batch, ackItem), AckBody, isTaken)).toBeGreaterThan(RUNS / 10);
+    expect(await subset(fc.oneof(batch, ackItem), AckBody, isTaken)).toBeGreaterThan(RUNS / 10);
   });
 
-  test('of a transaction that has something to do', () => {
+  test('of a transaction that has something to do', async () => {
     const push = fc.record({
       type: fc.constant('push'),
       items: fc.array(pushItem, { maxLength: 2 }),
@@ -227,6 +237,6 @@ describe('the parser takes all that the schema takes', () => {
       // What is well-formed may still have nothing to do, or name no partition.
       return parsed.kind === 'request' || (parsed.kind === 'rolledBack' && parsed.status === 200);
     };
-    expect(subset(body, TransactionBody, isTaken)).toBeGreaterThan(RUNS / 10);
+    expect(await subset(body, TransactionBody, isTaken)).toBeGreaterThan(RUNS / 10);
   });
 });

@@ -283,7 +283,11 @@ describe('settings that this build does not have', () => {
     const names = new Set<string>();
     const recording = new Proxy(
       {},
-      { get: (_, name) => void (typeof name === 'string' && names.add(name)) },
+      {
+        get: (_, name) => {
+          if (typeof name === 'string') names.add(name);
+        },
+      },
     );
     readConfig(recording);
     expect(names).toContain('QUEEN_METRICS_MAX_SERIES');

@@ -33,9 +33,9 @@ const { value: anyValue } = fc.letrec((tie) => ({
   ),
 }));
 
-test('values arrive unchanged and in order, batch after batch', () => {
+test('values arrive unchanged and in order, batch after batch', async () => {
   const writer = new BatchWriter();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyValue), fc.boolean(), (values, isLongLived) => {
       for (const value of values) writer.add(value, isLongLived);
       expect(readAll(writer)).toEqual(values);
@@ -44,10 +44,10 @@ test('values arrive unchanged and in order, batch after batch', () => {
   );
 });
 
-test('the outcome of a pop arrives unchanged, with its claims packed or not', () => {
+test('the outcome of a pop arrives unchanged, with its claims packed or not', async () => {
   const writer = new BatchWriter();
   const forms = new Set();
-  forAll(POP_OUTCOME, (pop) => {
+  await forAll(POP_OUTCOME, (pop) => {
     const sent = packPop(pop);
     forms.add(sent === pop);
     writer.add(sent);

@@ -15,7 +15,9 @@ const LIMITS = { moveBytes: 1024, pageBytes: 256, directoryRows: 16 };
 async function live(fault: (step: number, node: StoreNode) => void): Promise<StoreNode> {
   const node = await new StoreNode(history, LIMITS).start(ARCHIVED);
   let step = 0;
-  node.onOperation = (operation) => void (operation === 'read' || fault(step++, node));
+  node.onOperation = (operation) => {
+    if (operation !== 'read') fault(step++, node);
+  };
   await node.applyTo(ENTRIES);
   await node.erase();
   node.onOperation = () => undefined;

@@ -7,7 +7,7 @@ const path = process.argv[2] ?? '';
 try {
   const { directory } = await openBoth(path);
   process.stdout.write('opened\n');
-  for await (const chunk of process.stdin) void chunk;
+  for await (const _ of process.stdin);
   await directory.close();
 } catch (error) {
   process.stdout.write(`${error instanceof Error ? error.message : String(error)}\n`);

@@ -53,7 +53,9 @@ export async function planStandby(
     reads: [],
     prepare: async () => {},
     run: async () => {},
-    settle: async () => void (await eventually('the standby', requireFollowing)),
+    settle: async () => {
+      await eventually('the standby', requireFollowing);
+    },
     judge: async () => {
       await eventually('the switch', switchOver, DEADLINE_MS);
       const verdicts: NamedVerdict[] = [];

@@ -137,7 +137,9 @@ it(
     const places = await findPlaces(2);
     const first = memberAt(places[0]!, places, { QUEEN_RAFT_DIR: dir });
     const second = memberAt(places[1]!, places, JOIN);
-    onTestFinished(async () => void (await Promise.all([first.dispose(), second.dispose()])));
+    onTestFinished(async () => {
+      await Promise.all([first.dispose(), second.dispose()]);
+    });
     for (const step of [1, 20, 40]) {
       expect(await dieAtStep({ operation: 'restore', file, dir }, step)).toBe(true);
       expect(existsSync(join(dir, 'identity.json'))).toBe(false);

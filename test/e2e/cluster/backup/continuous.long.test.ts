@@ -290,7 +290,7 @@ test.skipIf(findSeaweed() === undefined)(
     const proxy = createServer((incoming, outgoing) => {
       const { method, url: path, headers } = incoming;
       if (seen.size < seen.add(method + path).size)
-        return void (seen.size % 2 ? incoming.destroy() : outgoing.writeHead(503).end());
+        return seen.size % 2 ? void incoming.destroy() : void outgoing.writeHead(503).end();
       const passed = request({ host: '127.0.0.1', port, method, path, headers }, (it) =>
         it.pipe(outgoing.writeHead(it.statusCode, it.headers)),
       );

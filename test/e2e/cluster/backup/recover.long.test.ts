@@ -21,7 +21,9 @@ it('makes the survivor a cluster that old members cannot join, and that grows', 
   const released = await buildRelease(RELEASE);
   const places = await findPlaces(3);
   const members = places.map((place) => memberAt(place, places, { QUEEN_RAFT_ELECTION_MS: '500' }));
-  onTestFinished(async () => void (await Promise.all(members.map((it) => it.dispose()))));
+  onTestFinished(async () => {
+    await Promise.all(members.map((it) => it.dispose()));
+  });
   const [first, second, survivor] = [members[0]!, members[1]!, members[2]!];
   for (const member of members) member.checkout = released;
   await Promise.all(members.map((member) => member.start()));

@@ -66,7 +66,9 @@ export function stateCases(scene: () => Scene): void {
       .payload(payload)
       .schedule();
     await queen.admin.setStateSwitches({ timersFire: false });
-    onTestFinished(async () => void (await queen.admin.setStateSwitches({ timersFire: true })));
+    onTestFinished(async () => {
+      await queen.admin.setStateSwitches({ timersFire: true });
+    });
     const page = await scene().open(at('timers'));
     await expectText(page.getByRole('main'), 'Firing is switched off');
     await link(page, hostile('later')).click();

@@ -98,7 +98,8 @@ export class Requests {
     let isInDoubt = false;
     for (;;) {
       try {
-        return void (await send());
+        await send();
+        return;
       } catch (caught) {
         const error = toQueenError(caught, 'internal');
         isInDoubt ||= !error.outcomeKnown;

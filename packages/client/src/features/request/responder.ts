@@ -53,8 +53,10 @@ export class Responder {
   async handle(message: ConsumedMessage, outer: HandlerContext): Promise<void> {
     const { timers } = this.#connection.settings;
     const timeoutMs = Number(message.headers?.[REPLY_TIMEOUT]);
-    if (!message.headers?.[REPLY_TO] || !(timeoutMs > 0))
-      return void (await this.#call(message, outer));
+    if (!message.headers?.[REPLY_TO] || !(timeoutMs > 0)) {
+      await this.#call(message, outer);
+      return;
+    }
     const leftMs = await this.#clock.until(Date.parse(message.createdAt) + timeoutMs);
     if (leftMs <= 0)
       return this.#log('warn', 'a request was skipped: its caller has timed out', message);

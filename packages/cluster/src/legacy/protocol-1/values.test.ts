@@ -20,7 +20,7 @@ describe('a value between members', () => {
     expect(decodeValue(encodeValue(value))).toStrictEqual(value);
   });
 
-  test('arrives as it was sent, whatever it is', () => {
+  test('arrives as it was sent, whatever it is', async () => {
     const plain = fc.anything({
       withMap: true,
       withTypedArray: false,
@@ -36,7 +36,7 @@ describe('a value between members', () => {
         fc.uint32Array(),
       ],
     });
-    fc.assert(
+    await fc.assert(
       fc.property(plain, (value) => {
         expect(decodeValue(encodeValue(value))).toStrictEqual(value);
       }),

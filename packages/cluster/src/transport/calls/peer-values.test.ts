@@ -37,7 +37,7 @@ describe('a value of a peer call', () => {
     },
   );
 
-  test('arrives as it was sent, whatever it is', () => {
+  test('arrives as it was sent, whatever it is', async () => {
     const unit = fc.nat(0xffff).map((code) => String.fromCharCode(code));
     const plain = fc.anything({
       withMap: true,
@@ -52,7 +52,7 @@ describe('a value of a peer call', () => {
         fc.float64Array(),
       ],
     });
-    fc.assert(
+    await fc.assert(
       fc.property(plain, (value) => {
         expect(roundTrip(value)).toStrictEqual(value);
       }),
@@ -154,9 +154,9 @@ describe('malformed bytes', () => {
     },
   );
 
-  test('give a value or CodecError, and do not affect the next call', () => {
+  test('give a value or CodecError, and do not affect the next call', async () => {
     const expected = decodeValue(bytes);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), (position, byte) => {
         try {
           decodeValue(bytes.with(position, byte));

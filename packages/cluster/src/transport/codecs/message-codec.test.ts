@@ -19,8 +19,8 @@ import { FORMAT_LIMITS } from '../transport-limits.ts';
 const HEADER = { ...PARTIES, term: 9 };
 
 describe('a raft message', () => {
-  it('arrives as it was sent, however the bytes are cut @slow', () => {
-    fc.assert(
+  it('arrives as it was sent, however the bytes are cut @slow', async () => {
+    await fc.assert(
       fc.property(arbitraryMessage, fc.integer({ min: 1, max: 70_000 }), (message, chunkSize) => {
         const { bytes } = framesOf(encodeMessage(message));
         const arrived: Message[] = [];
@@ -35,8 +35,8 @@ describe('a raft message', () => {
     );
   });
 
-  it('never arrives when any bit of its frames was flipped', () => {
-    fc.assert(
+  it('never arrives when any bit of its frames was flipped', async () => {
+    await fc.assert(
       fc.property(
         arbitraryMessage,
         fc.nat(),
@@ -89,8 +89,8 @@ describe('a raft message', () => {
     }
   });
 
-  it('is refused with a CodecError when its head is nonsense under a right checksum', () => {
-    fc.assert(
+  it('is refused with a CodecError when its head is nonsense under a right checksum', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           const { message } = decodeMessage(new ByteReader(bytes), PARTIES);
@@ -103,8 +103,8 @@ describe('a raft message', () => {
     );
   });
 
-  it('is refused with a CodecError when a valid head was changed before the checksum', () => {
-    fc.assert(
+  it('is refused with a CodecError when a valid head was changed before the checksum', async () => {
+    await fc.assert(
       fc.property(arbitraryMessage, fc.nat(), fc.nat({ max: 255 }), (message, place, value) => {
         const head = encodeMessage(message).head.slice();
         head[place % head.length] = value;

@@ -192,8 +192,8 @@ describe('a handshake', () => {
     });
   });
 
-  it('fails when anything in its frames was changed on the way', () => {
-    fc.assert(
+  it('fails when anything in its frames was changed on the way', async () => {
+    await fc.assert(
       fc.property(
         fc.nat({ max: 2 }),
         fc.nat(),
@@ -221,8 +221,8 @@ describe('a handshake', () => {
     );
   });
 
-  it('ends in a refusal, never in an exception, whatever the frames hold', () => {
-    fc.assert(
+  it('ends in a refusal, never in an exception, whatever the frames hold', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...Object.values(FRAME_KIND)),
         fc.uint8Array({ maxLength: 300 }),

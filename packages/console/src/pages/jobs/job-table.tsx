@@ -63,9 +63,9 @@ export function JobTable(props: {
             <input
               type="checkbox"
               checked={ids.length > 0}
-              ref={(box) =>
-                void (box && (box.indeterminate = ids.length > 0 && ids.length < rows.length))
-              }
+              ref={(box) => {
+                if (box) box.indeterminate = ids.length > 0 && ids.length < rows.length;
+              }}
               onChange={({ target }) => select(target.checked ? rows.map(({ id }) => id) : [])}
             />
             {ids.length > 0 ? `${ids.length} selected` : 'Select this page'}

@@ -11,27 +11,31 @@ const shared = (sizes, count) =>
   sizes.map((laneCount, number) => ({ number, laneCount, subscribers: upTo(count) }));
 const size = fc.integer({ min: 1, max: 30 });
 
-test.each(['uniform', 'range'])('%s gives each partition to one of its subscribers', (name) => {
-  const lists = fc.array(
-    fc.record({ laneCount: size, subscribers: fc.subarray(upTo(5), { minLength: 1 }) }),
-  );
-  fc.assert(
-    fc.property(lists, lists, (...both) => {
-      const [before, topics] = both.map((list) => list.map((it, number) => ({ ...it, number })));
-      const targets = assign(name, topics, assign(name, before, nothing(5)));
-      const owners = topics.flatMap((topic) =>
-        upTo(topic.laneCount).map(
-          (lane) =>
-            topic.subscribers.filter((it) => targets[it].includes(partitionOf(topic, lane))).length,
-        ),
-      );
-      expect(owners).toEqual(targets.flat().map(() => 1));
-    }),
-  );
-});
+test.each(['uniform', 'range'])(
+  '%s gives each partition to one of its subscribers',
+  async (name) => {
+    const lists = fc.array(
+      fc.record({ laneCount: size, subscribers: fc.subarray(upTo(5), { minLength: 1 }) }),
+    );
+    await fc.assert(
+      fc.property(fc.tuple(lists, lists), (both) => {
+        const [before, topics] = both.map((list) => list.map((it, number) => ({ ...it, number })));
+        const targets = assign(name, topics, assign(name, before, nothing(5)));
+        const owners = topics.flatMap((topic) =>
+          upTo(topic.laneCount).map(
+            (lane) =>
+              topic.subscribers.filter((it) => targets[it].includes(partitionOf(topic, lane)))
+                .length,
+          ),
+        );
+        expect(owners).toEqual(targets.flat().map(() => 1));
+      }),
+    );
+  },
+);
 
-test('uniform stays balanced, and moves only what a new member gets', () => {
-  fc.assert(
+test('uniform stays balanced, and moves only what a new member gets', async () => {
+  await fc.assert(
     fc.property(fc.array(size), size, (sizes, count) => {
       const before = assign('uniform', shared(sizes, count), nothing(count));
       const after = assign('uniform', shared(sizes, count + 1), [[], ...before]);

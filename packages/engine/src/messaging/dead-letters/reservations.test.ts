@@ -67,7 +67,7 @@ function withCopy() {
   return driver;
 }
 
-test('every group gets each message once, and its own copies @slow', () => {
+test('every group gets each message once, and its own copies @slow', async () => {
   const group = fc.constantFrom('a', 'b', 'c');
   const step = fc.oneof(
     fc.tuple(fc.constantFrom('push', 'redrive')),
@@ -105,7 +105,9 @@ test('every group gets each message once, and its own copies @slow', () => {
       expect(sorted([...got, ...drain(driver, name)]), name).toEqual(sorted(due[name]));
     }
   };
-  fc.assert(fc.property(fc.array(step, { minLength: 15, maxLength: 40 }), run), { numRuns: 25 });
+  await fc.assert(fc.property(fc.array(step, { minLength: 15, maxLength: 40 }), run), {
+    numRuns: 25,
+  });
 });
 
 test.each([

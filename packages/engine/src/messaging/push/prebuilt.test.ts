@@ -67,14 +67,14 @@ function run(limits, pushes, prepare) {
   return { outcomes, entries };
 }
 
-test('entries and results are the same, also with duplicates, refusals and retries @slow', () => {
+test('entries and results are the same, also with duplicates, refusals and retries @slow', async () => {
   const anyLimits = fc.constantFrom({}, { partitionsMax: 3 }, { entryBytesMax: 1200 });
   const prepare = (command) => {
     const prepared = prebuildPush(command);
     expect(prepared.prebuilt).toBeDefined();
     return prepared;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(anyLimits, fc.array(anyPush, { maxLength: 5 }), (limits, pushes) => {
       expect(run(limits, pushes, prepare)).toEqual(run(limits, pushes, (it) => it));
     }),

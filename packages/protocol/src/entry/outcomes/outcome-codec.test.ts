@@ -18,27 +18,30 @@ function repeated({ command, outcome }, isSameCommand, clusterVersion = CLUSTER_
 
 const { pop, ...others } = REMEMBERED;
 
-test.each(Object.keys(others))('a repeated request gets the first outcome: %s', (kind) => {
-  forAll(fc.tuple(others[kind], fc.boolean()), ([request, isSameCommand]) => {
+test.each(Object.keys(others))('a repeated request gets the first outcome: %s', async (kind) => {
+  await forAll(fc.tuple(others[kind], fc.boolean()), ([request, isSameCommand]) => {
     expect(repeated(request, isSameCommand)).toEqual(request.outcome);
   });
 });
 
-test('a repeated push with links gets the first outcome', () => {
+test('a repeated push with links gets the first outcome', async () => {
   // Only a transaction has links, and it has no failed items.
   const stored = others.push.filter(({ outcome }) => outcome.errors === undefined);
-  forAll(stored, ({ command, outcome }) => {
+  await forAll(stored, ({ command, outcome }) => {
     expect(repeated({ command: { ...command, links: [] }, outcome }, false)).toEqual(outcome);
   });
 });
 
-test('a repeated pop gets the first outcome, as far as the cluster version stores it', () => {
-  forAll(fc.tuple(pop, fc.integer({ min: 1, max: CLUSTER_VERSION_MAX })), ([request, version]) => {
-    const claims = request.outcome.claims.map((claim) => ({
-      ...claim,
-      ...(version >= SINCE_VERSION.erasableResults && { partition: '' }),
-      ...(version < SINCE_VERSION.compactJobs && { jobs: undefined }),
-    }));
-    expect(repeated(request, true, version)).toEqual({ ...request.outcome, claims });
-  });
+test('a repeated pop gets the first outcome, as far as the cluster version stores it', async () => {
+  await forAll(
+    fc.tuple(pop, fc.integer({ min: 1, max: CLUSTER_VERSION_MAX })),
+    ([request, version]) => {
+      const claims = request.outcome.claims.map((claim) => ({
+        ...claim,
+        ...(version >= SINCE_VERSION.erasableResults && { partition: '' }),
+        ...(version < SINCE_VERSION.compactJobs && { jobs: undefined }),
+      }));
+      expect(repeated(request, true, version)).toEqual({ ...request.outcome, claims });
+    },
+  );
 });

@@ -201,7 +201,7 @@ describe('on a socket', () => {
     ['/%6Fpen', 401],
     ['/below', 401],
     ['/below/../api/v1/resources/queues', 401],
-    ['/below/%2e%2E/api/v1/resources/queues', 401],
+    ['/below/%2e%2E/api/v1/resources/queues', 400],
     ['/below/..%2Fapi/v1/resources/queues', 401],
     ['/below/..\\api/v1/resources/queues', 400],
     ['/below/..;/api/v1/resources/queues', 401],

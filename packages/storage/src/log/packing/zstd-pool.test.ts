@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import zlib from 'node:zlib';
 import { afterEach, expect, it, vi } from 'vitest';
 import { writeAppendBatch } from '../append-batch.ts';
 import { Compressor } from './compressor.ts';

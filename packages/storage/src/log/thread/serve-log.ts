@@ -24,7 +24,11 @@ const READ_TURN_MS = 0.25;
 export function serveLog(port: MessagePort, hints: ContentHints): void {
   let opened: Promise<LogService> | undefined;
   const run = async (job: Job): Promise<unknown> => {
-    if (job.kind === 'open') return void (await (opened = LogService.open(job, hints)));
+    if (job.kind === 'open') {
+      opened = LogService.open(job, hints);
+      await opened;
+      return undefined;
+    }
     assert(opened !== undefined, 'a job before the log is open');
     return (await opened).run(job);
   };

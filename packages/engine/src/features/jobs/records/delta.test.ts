@@ -47,9 +47,9 @@ it.each(Object.keys(OLD).filter((it) => !FIXED.has(it)))(
   },
 );
 
-it('carries a change of any fields together', () => {
+it('carries a change of any fields together', async () => {
   const names = fc.subarray(Object.keys(OLD).filter((name) => !FIXED.has(name)));
-  forAll(fc.tuple(JOB, JOB, names), ([old, other, changed]) => {
+  await forAll(fc.tuple(JOB, JOB, names), ([old, other, changed]) => {
     const job = { ...old, ...Object.fromEntries(changed.map((name) => [name, other[name]])) };
     const change = { old, job, dueUs: 5 };
     expect(decodeChange(encodeChange(change), () => old)).toEqual(change);
