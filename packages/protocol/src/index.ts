@@ -84,7 +84,7 @@ export {
   BLOCK_TRACE_ID_SIZE,
 } from './block/block.ts';
 export type { PayloadReader } from './block/block.ts';
-export { CLUSTER_VERSION_MAX } from './features/cluster-version/feature.ts';
+export { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from './features/cluster-version/feature.ts';
 export { raisedVersionOf } from './features/cluster-version/raised-version.ts';
 export {
   BLOCK_LINKS_MAX,

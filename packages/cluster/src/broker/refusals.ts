@@ -30,6 +30,14 @@ export function onStandby(): BrokerError {
   return new BrokerError('standby', message);
 }
 
+/** A standby's data is at a cluster version that this release only replays. */
+export function notRaised(version: number): BrokerError {
+  return new BrokerError(
+    'standby',
+    `this standby's data is at cluster version ${version}, which this release does not serve: upgrade its source, or promote it`,
+  );
+}
+
 /** The cluster is fenced. */
 export function fenced(): BrokerError {
   const message =

@@ -317,19 +317,6 @@ describe('a checkpoint that fails on an intact disk', () => {
     expect(fixture.job.status.isFailing).toBe(false);
     expect(fixture.failures).toEqual([]);
   });
-
-  it('is retried at once when the cluster version changes', async () => {
-    const fixture = new Fixture();
-    const fault = faults.encoding(fixture);
-    fixture.commit(10, 9000);
-    await fixture.turn();
-    fault.mockRestore();
-    await fixture.turn();
-    expect(fixture.store.indexes).toEqual([]);
-    vi.spyOn(fixture.driver.engine, 'clusterVersion', 'get').mockReturnValue(99);
-    await fixture.turn();
-    expect(fixture.store.indexes).toEqual([10]);
-  });
 });
 
 describe('stopping', () => {

@@ -172,7 +172,7 @@ export class CheckpointJob {
     if (this.#run !== undefined || this.#duplicating !== undefined) return;
     if (this.#isStopping || this.#isSuspended) return;
     const { clock, store } = this.#parts;
-    if (this.#retries.isFailing && !this.#retries.isDue(clock.monotonicUs(), this.#version)) return;
+    if (this.#retries.isFailing && !this.#retries.isDue(clock.monotonicUs())) return;
     const isCoverDue = this.#coverIndex > store.coveredIndex;
     const dueIndex = Math.max(this.#requestedIndex, isCoverDue ? this.#coverIndex : 0);
     const isRequested = dueIndex > (store.newest?.index ?? 0);
@@ -239,10 +239,6 @@ export class CheckpointJob {
     cancel();
   }
 
-  get #version(): number | undefined {
-    return this.#parts.source()?.engine.clusterVersion;
-  }
-
   #isWanted(): boolean {
     const { limits, clock, isDiskFull } = this.#parts;
     if (this.#hasGrownEnough() && this.#mayBegin()) return true;
@@ -296,7 +292,7 @@ export class CheckpointJob {
     this.#run = undefined;
     this.#duplicating = undefined;
     this.#failedTotal += 1;
-    const pauseUs = this.#retries.failed(this.#parts.clock.monotonicUs(), this.#version);
+    const pauseUs = this.#retries.failed(this.#parts.clock.monotonicUs());
     this.#parts.onCheckpointFailed?.(error, pauseUs);
   }
 

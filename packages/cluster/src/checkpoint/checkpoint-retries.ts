@@ -8,13 +8,11 @@ const PAUSE_US_MAX = 600_000_000;
 export class CheckpointRetries {
   #pauseUs = 0;
   #retryUs = 0;
-  #clusterVersion: number | undefined;
 
   /** Notes a failure, and returns the pause before the next attempt. */
-  failed(nowUs: number, clusterVersion: number | undefined): number {
+  failed(nowUs: number): number {
     this.#pauseUs = Math.min(Math.max(PAUSE_US_MIN, this.#pauseUs * 2), PAUSE_US_MAX);
     this.#retryUs = nowUs + this.#pauseUs;
-    this.#clusterVersion = clusterVersion;
     return this.#pauseUs;
   }
 
@@ -28,8 +26,8 @@ export class CheckpointRetries {
     return this.#pauseUs > 0;
   }
 
-  /** Whether to try again now. Another cluster version ends the pause, because it allows other records. */
-  isDue(nowUs: number, clusterVersion: number | undefined): boolean {
-    return nowUs >= this.#retryUs || clusterVersion !== this.#clusterVersion;
+  /** Whether to try again now. */
+  isDue(nowUs: number): boolean {
+    return nowUs >= this.#retryUs;
   }
 }

@@ -4,6 +4,7 @@
 
 import { Pacer } from '@queen-ts/base/internal';
 import type { ClusterIdentity, EngineView } from '@queen-ts/engine';
+import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import { votersOf } from '@queen-ts/raft';
 import type {
   Entry,
@@ -115,7 +116,9 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     let awaitedIndex = 0;
     for (;;) {
       if (lifecycle.failure !== undefined) throw lifecycle.failure;
-      const { identity } = replica.engine;
+      // Older data serves once its raise is committed. A mirror must wait for its source, or for its promotion.
+      const isUsable = replica.engine.clusterVersion >= CLUSTER_VERSION_MIN || raft.isMirror;
+      const identity = isUsable ? replica.engine.identity : undefined;
       if (identity !== seen) [seen, awaitedIndex] = [identity, inFlight.newest?.index ?? 0];
       const isCommitted = (inFlight.oldest?.index ?? Infinity) > awaitedIndex;
       const isServing = leadership.isServing || raft.isMirror;

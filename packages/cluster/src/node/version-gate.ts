@@ -1,7 +1,12 @@
 // The cluster version as one node sees it: when a leader may raise it, which commands must wait for
 // that, and marking the data directory before anything in a newer format is written to it (ADR 0027).
 
-import { BrokerError, CLUSTER_VERSION_MAX, raisedVersionOf } from '@queen-ts/protocol';
+import {
+  BrokerError,
+  CLUSTER_VERSION_MAX,
+  CLUSTER_VERSION_MIN,
+  raisedVersionOf,
+} from '@queen-ts/protocol';
 import type { Entry, NodeId, RaftNode } from '@queen-ts/raft';
 import type { VersionRange } from '../transport/handshake/versions.ts';
 
@@ -25,7 +30,7 @@ export interface VersionGateParts {
   readonly raft: Pick<RaftNode, 'status'>;
   /** The version that the operator holds this node at; undefined: the newest. */
   readonly hold: number | undefined;
-  /** Undefined where no other release will ever open the data. */
+  /** At {@link CLUSTER_VERSION_MIN} or above. Undefined where no other release will ever open the data. */
   readonly store: DataVersionStore | undefined;
   /** If undefined, all members are assumed to support the same versions as this one. */
   readonly peers: PeerVersions | undefined;
@@ -41,7 +46,7 @@ export class VersionGate {
 
   constructor(parts: VersionGateParts) {
     this.#parts = parts;
-    this.#dataVersion = parts.store?.current ?? 1;
+    this.#dataVersion = Math.max(parts.store?.current ?? 0, CLUSTER_VERSION_MIN);
   }
 
   /** The versions that this node can work at. A hold below the version of its data has no effect. */
@@ -58,11 +63,15 @@ export class VersionGate {
     return peers.supportedVersion(id);
   }
 
-  /** The version above `current` that all voters and learners support; undefined if there is none. */
+  /**
+   * The version above `current` that all voters and learners support; undefined if there is none. An absent member
+   * counts as {@link CLUSTER_VERSION_MIN}: whoever has elected this leader reads that version.
+   */
   raiseFrom(current: number): number | undefined {
     if (current >= CLUSTER_VERSION_MAX) return undefined;
     const { members } = this.#parts.raft.status.membership;
-    const version = Math.min(this.range.max, ...members.map(({ id }) => this.supportedBy(id) ?? 0));
+    const supported = members.map(({ id }) => this.supportedBy(id) ?? CLUSTER_VERSION_MIN);
+    const version = Math.min(this.range.max, ...supported);
     return version > current ? version : undefined;
   }
 

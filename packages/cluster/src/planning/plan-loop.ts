@@ -317,13 +317,13 @@ export class PlanLoop {
     const { leadership, clock, replica, versions } = this.#parts;
     if (!leadership.isReadyToPlan() || this.#isHeldUp) return false;
     if (this.#parts.mirror?.awaitsPromotion(replica.engine) === true) return true;
+    if (versions.raiseFrom(replica.engine.clusterVersion) !== undefined) return true;
     if (replica.engine.site.fence !== undefined)
       return this.#queue.commandCount + this.#parked.size + this.#planner.longCommandCount > 0;
     return (
       this.#queue.commandCount > 0 ||
       this.#planner.hasWork(clock.monotonicUs()) ||
       replica.engine.identity === undefined ||
-      versions.raiseFrom(replica.engine.clusterVersion) !== undefined ||
       isDue
     );
   }

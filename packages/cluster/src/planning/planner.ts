@@ -8,9 +8,8 @@ import type { Clock } from '@queen-ts/base';
 import type { Activity, ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
 import { startVersionsAtFounding } from '@queen-ts/engine/internal';
 import type { PromotionStart } from '@queen-ts/engine/internal';
-import { clusterVersionOf } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MIN, clusterVersionOf } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { fenced, tooManyLongPolls, notPlanned } from '../broker/refusals.ts';
 import { emptyOutcome, isEmptyPop, PopRequest } from '../broker/request.ts';
 import type { Request } from '../broker/request.ts';
@@ -214,11 +213,10 @@ export class Planner {
     this.#hasTakenLarge = false;
     const isDiskFull = this.#parts.isDiskFull();
     const { index, stampUs: nowUs, payloadBuffer } = time;
-    const isDated = engine.clusterVersion >= SINCE_VERSION.entryDates;
     engine.openCycle({
       index,
       nowUs,
-      dateUs: isDated ? Math.floor(clock.wallUs()) : undefined,
+      dateUs: Math.floor(clock.wallUs()),
       payloadSizeHint,
       payloadBuffer,
       isDiskFull,
@@ -230,15 +228,18 @@ export class Planner {
     if (time.promotion !== undefined) {
       engine.planPromotion(time.promotion);
       startVersionsAtFounding(engine);
+      // A raise must be the first effect of its entry, and no command may be planned before it.
+      if (engine.clusterVersion < CLUSTER_VERSION_MIN)
+        return { entry: engine.closeCycle(), settlements: [] };
+    } else {
+      const version = versions.raiseFrom(engine.clusterVersion);
+      if (version !== undefined) engine.planClusterVersion(version);
     }
     if (engine.site.fence !== undefined) return this.#runFencedCycle(engine);
-    const version = versions.raiseFrom(engine.clusterVersion);
-    if (version !== undefined && time.promotion === undefined) engine.planClusterVersion(version);
     engine.advanceTo(time.stampUs);
     this.#isEntryWanted = false;
     this.#runPhases();
-    if (engine.isCycleStalled && engine.clusterVersion >= SINCE_VERSION.segments)
-      this.pausedUntilUs = clock.monotonicUs() + STALL_PAUSE_US;
+    if (engine.isCycleStalled) this.pausedUntilUs = clock.monotonicUs() + STALL_PAUSE_US;
     const entry = engine.closeCycle(this.#isEntryWanted);
     // Busy upkeep may wait for a read, and without an entry nothing else lets that end.
     this.#isCostly ||= entry === undefined && this.#upkeep.urgentUs < Infinity;

@@ -3,9 +3,17 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Engine, EngineView, Read } from '@queen-ts/engine';
+import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import type { LogStore, RaftNode, ReadState } from '@queen-ts/raft';
 import type { ReadOptions } from '../broker/broker.ts';
-import { nodeFailed, notLeader, readLate, readLost, rebuilding } from '../broker/refusals.ts';
+import {
+  nodeFailed,
+  notLeader,
+  notRaised,
+  readLate,
+  readLost,
+  rebuilding,
+} from '../broker/refusals.ts';
 import type { BrokerLimits } from '../limits.ts';
 import type { Lifecycle } from '../node/lifecycle.ts';
 import type { Scheduler } from '../node/scheduler.ts';
@@ -64,6 +72,8 @@ export class StateReads {
     const failure = this.#parts.lifecycle.failure;
     if (failure !== undefined) throw nodeFailed(failure);
     if (!replica.isCurrent) throw rebuilding();
+    if (replica.engine.clusterVersion < CLUSTER_VERSION_MIN)
+      throw notRaised(replica.engine.clusterVersion);
     const { clock } = leadership;
     if (options.from === 'leader' && clock === undefined) {
       // A mirror has no leader to ask. Its reads show the source as of a moment ago.

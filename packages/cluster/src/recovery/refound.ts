@@ -83,7 +83,7 @@ export async function refound(
   };
   const writer = await checkpoints.begin();
   const frozen = engine.freeze();
-  for (const piece of frozen.pieces({ isAlone: true })) {
+  for (const piece of frozen.pieces()) {
     if (piece.length > 0) await writer.write(piece);
   }
   frozen.release();

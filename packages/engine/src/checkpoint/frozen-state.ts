@@ -4,13 +4,11 @@
 
 import { ByteWriter } from '@queen-ts/base';
 import type { AttachmentSource } from '@queen-ts/base/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { EphemeralDeclarations } from '../features/ephemeral/state.ts';
 import { writeDeadLetter } from '../messaging/dead-letters/checkpoint.ts';
 import { CursorBatches } from '../messaging/groups/checkpoint-cursor-batches.ts';
 import { CursorLinks, writeCursor } from '../messaging/groups/checkpoint-cursors.ts';
 import { PartitionBatches } from '../messaging/partitions/checkpoint-batches.ts';
-import { writePartition } from '../legacy/checkpoint-1/index.ts';
 import { hasHandouts, writeHandouts, writeKeys } from '../messaging/pop-mode/checkpoint.ts';
 import {
   liveSlices,
@@ -52,8 +50,6 @@ export class FrozenState {
   /** Digest at that entry. */
   readonly digest: string;
   readonly #nowUs: number;
-  /** The cluster version, which decides the records that all members can read. */
-  readonly #clusterVersion: number;
   readonly #pieceBytesMax: number;
   readonly #state: State;
   readonly #start: Uint8Array;
@@ -75,7 +71,6 @@ export class FrozenState {
     this.closedIndex = state.closedIndex;
     this.digest = state.digest.text();
     this.#nowUs = state.closedUs;
-    this.#clusterVersion = state.clusterVersion;
     this.#pieceBytesMax = pieceBytesMax;
     this.#state = state;
     this.#onRelease = onRelease;
@@ -96,25 +91,22 @@ export class FrozenState {
 
   /** Takes out the parts that can be stored as attachments. {@link pieces} then omits them. */
   takeAttachments(): AttachmentSource[] {
-    this.#hasAttachments = this.#clusterVersion >= SINCE_VERSION.attachments;
-    return this.#hasAttachments
-      ? this.#dedup.flatMap(({ number, ids }) =>
-          ids.runs.filter(({ isSealed }) => isSealed).map((run) => attachmentOf(run, number)),
-        )
-      : [];
+    this.#hasAttachments = true;
+    return this.#dedup.flatMap(({ number, ids }) =>
+      ids.runs.filter(({ isSealed }) => isSealed).map((run) => attachmentOf(run, number)),
+    );
   }
 
   /**
    * Encodes the state. Each step is bounded work, about a millisecond at most, and yields the next
    * piece; an empty one means that there is nothing to write yet. Iterate it once, before {@link
-   * release}. Throws when a record needs parts and the cluster version has none.
-   * @param options.isAlone the state founds a cluster of one, so no older release has to read it.
+   * release}.
    */
-  *pieces({ isAlone = false } = {}): Generator<Uint8Array> {
+  *pieces(): Generator<Uint8Array> {
     const writer = new ByteWriter({ capacity: PIECE_BYTES * 2 });
     for (const step of this.#steps(writer)) {
       if ('rows' in step) writeRowBatch(writer, step);
-      yield* this.#stored('rows' in step ? pieceIfFull(writer) : step, isAlone);
+      yield* this.#stored('rows' in step ? pieceIfFull(writer) : step);
     }
   }
 
@@ -122,7 +114,7 @@ export class FrozenState {
   *piecesAndBatches(): Generator<Uint8Array | RowBatch> {
     const writer = new ByteWriter({ capacity: PIECE_BYTES * 2 });
     for (const step of this.#steps(writer)) {
-      yield* this.#stored('rows' in step ? takePiece(writer) : step, false);
+      yield* this.#stored('rows' in step ? takePiece(writer) : step);
       if ('rows' in step) yield step;
     }
   }
@@ -133,16 +125,8 @@ export class FrozenState {
   }
 
   /** Cuts a piece into parts if a store would not take it. */
-  #stored(piece: Uint8Array, isAlone: boolean): Iterable<Uint8Array> {
-    const hasParts = isAlone || this.#clusterVersion >= SINCE_VERSION.largeRecords;
-    const bytesMax = hasParts ? this.#pieceBytesMax : STORED_PIECE_BYTES_MAX;
-    if (piece.length <= bytesMax) return [piece];
-    if (hasParts) return partsOf(piece, bytesMax);
-    throw new Error(
-      `the state holds a record of about ${piece.length} bytes, which needs cluster version ` +
-        `${SINCE_VERSION.largeRecords}, but the cluster is at version ${this.#clusterVersion}: ` +
-        'run every member on this release with QUEEN_RAFT_MAX_CLUSTER_VERSION unset',
-    );
+  #stored(piece: Uint8Array): Iterable<Uint8Array> {
+    return piece.length <= this.#pieceBytesMax ? [piece] : partsOf(piece, this.#pieceBytesMax);
   }
 
   /** Yields full pieces, and batches that belong after the bytes in `writer`. */
@@ -151,8 +135,7 @@ export class FrozenState {
     yield* this.#queuePieces(writer);
     const links = new CursorLinks(this.#cursors, this.#partitions.number.rowCount);
     for (const _ of links.build()) yield NOTHING;
-    const usesBatches = this.#clusterVersion >= SINCE_VERSION.checkpointBatches;
-    yield* usesBatches ? this.#batchPieces(writer, links) : this.#rowPieces(writer, links);
+    yield* this.#batchPieces(writer, links);
     yield* this.#deadLetterPieces(writer);
     for (const idClass of this.#dedup) yield* this.#dedupPieces(writer, idClass);
     yield* this.#requestPieces(writer);
@@ -179,20 +162,6 @@ export class FrozenState {
         writeGroup(writer, group, this.#nowUs);
         if (writer.length >= PIECE_BYTES) yield takePiece(writer);
       }
-      if (writer.length >= PIECE_BYTES) yield takePiece(writer);
-    }
-  }
-
-  /** Each partition is followed by its cursors. */
-  *#rowPieces(writer: ByteWriter, links: CursorLinks): Generator<Uint8Array> {
-    const frozen = { partitions: this.#partitions, blocks: this.#blocks };
-    const before = { number: 0, createdUs: this.#nowUs };
-    const { numbers } = this.#partitions;
-    for (let partition = numbers.next(0); partition !== 0; partition = numbers.next(partition)) {
-      const row = numbers.get(partition);
-      writePartition(writer, frozen, row, before);
-      for (const cursorRow of links.of(row))
-        yield* this.#cursorPieces(writer, cursorRow, partition);
       if (writer.length >= PIECE_BYTES) yield takePiece(writer);
     }
   }

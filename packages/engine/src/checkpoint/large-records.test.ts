@@ -8,10 +8,10 @@ import { pushCommand } from '../testing/commands.ts';
 import { EngineDriver } from '../testing/driver.ts';
 import { dump } from '../testing/dump.ts';
 
-function piecesOf(driver, options?) {
+function piecesOf(driver) {
   const frozen = driver.engine.freeze();
   try {
-    return [...frozen.pieces(options)].filter((piece) => piece.length > 0);
+    return [...frozen.pieces()].filter((piece) => piece.length > 0);
   } finally {
     frozen.release();
   }
@@ -50,15 +50,6 @@ describe('the largest value of a stream', () => {
     expect(clusterVersionOf(withValue(3, 952 * 1024 + 1).cycle)).toBe(3);
     const { driver, cycle } = withValue(2, 952 * 1024);
     expect(clusterVersionOf(cycle)).toBe(2);
-    expect(restored(driver, piecesOf(driver)).digest()).toBe(driver.engine.digest());
-  });
-
-  it('that an older release accepted is written only where no older release has to read it', () => {
-    const { driver } = withValue(2, STREAM_LIMITS.valueBytes);
-    expect(() => piecesOf(driver)).toThrow(/needs cluster version 3, but the cluster is at .* 2/);
-    const alone = restored(driver, piecesOf(driver, { isAlone: true }));
-    expect(alone.digest()).toBe(driver.engine.digest());
-    driver.cycle(() => driver.engine.planClusterVersion(3));
     expect(restored(driver, piecesOf(driver)).digest()).toBe(driver.engine.digest());
   });
 });

@@ -44,7 +44,6 @@ test.each([
   [{ QUEEN_KAFKA_SASL: 'plain' }, 'set JWT_ENABLED=true'],
   [{ QUEEN_KAFKA_SASL: 'off', ...JWT_ENV }, 'every Kafka client must log in'],
   [{ QUEEN_KAFKA_TLS_CERT: 'cert.pem' }, 'set QUEEN_TLS_CERT'],
-  [{ QUEEN_RAFT_MAX_CLUSTER_VERSION: '2' }, 'needs cluster version 3'],
 ])('%j stops the start', (environment, message) => {
   expect(() => read(environment)).toThrow(message);
 });

@@ -3,9 +3,8 @@
 import { parseAddress } from '@queen-ts/cluster';
 import type { HostPort } from '@queen-ts/cluster';
 import type { KafkaSettings } from '@queen-ts/kafka';
-import { KAFKA_TRANSACTION_LIMITS, TOPIC_LIMITS, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { KAFKA_TRANSACTION_LIMITS, TOPIC_LIMITS } from '@queen-ts/protocol/internal';
 import { badValue, ConfigError } from './config-error.ts';
-import { readClusterVersionMax } from './cluster-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
 import type { Environment } from './environment.ts';
 import { fitted } from './memory-fit.ts';
@@ -113,11 +112,6 @@ function refuseConflicts(environment: Environment, { jwt }: NodeSettings): void 
     if (readText(environment, name) === undefined) continue;
     throw new ConfigError(
       `${name} is set, but the Kafka port uses the certificate of the HTTP port: unset it, and set QUEEN_TLS_CERT and QUEEN_TLS_KEY`,
-    );
-  }
-  if ((readClusterVersionMax(environment) ?? Infinity) < SINCE_VERSION.kafka) {
-    throw new ConfigError(
-      'the Kafka port needs cluster version 3: unset QUEEN_RAFT_MAX_CLUSTER_VERSION or QUEEN_KAFKA_EMBEDDED',
     );
   }
 }

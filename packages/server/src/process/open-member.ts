@@ -20,7 +20,7 @@ import type {
 } from '@queen-ts/cluster';
 import type { ElectionNotice } from '@queen-ts/cluster/internal';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
-import { appendBlocksOf, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { appendBlocksOf } from '@queen-ts/protocol/internal';
 import { ENTRY_CACHE_BYTES, WRITE_BUFFER_BYTES } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
 import { SHARED_CACHE_SHARE, SMALL_WRITE_BUFFER_BYTES } from '@queen-ts/storage/internal';
@@ -45,7 +45,7 @@ import { PeerThread } from '../threads/peer-thread.ts';
 import type { Rings } from '../threads/rings.ts';
 import { startThread } from '../threads/start-thread.ts';
 import { BreakableLoading } from './breakable-loading.ts';
-import { dataVersionOf } from './data-version.ts';
+import { openDataVersion } from './data-version.ts';
 import { newClusterIdentity } from './genesis.ts';
 import { StartRefusal } from '../system/refusal.ts';
 import type { SystemRng } from '../system/system.ts';
@@ -102,12 +102,6 @@ export interface MemberParts extends MemberRuntime {
   readonly signal: AbortSignal;
 }
 
-function writeBufferBytesOf(config: Config): number {
-  const bytesMax = fitted(config, WRITE_BUFFER_BYTES);
-  const hasSegments = (config.clusterVersionMax ?? Infinity) >= SINCE_VERSION.segments;
-  return hasSegments ? Math.min(bytesMax, SMALL_WRITE_BUFFER_BYTES) : bytesMax;
-}
-
 /**
  * Loads state and log; the member neither votes nor serves before its start. Rejects with StartRefusal
  * where the node is to be alone and its log says that it is not.
@@ -120,7 +114,7 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
   const cacheBytes = entryCacheBytesOf(config);
   // V8 does not count the shared part of the cache.
   if (rings !== undefined) addBallast(cacheBytes * SHARED_CACHE_SHARE);
-  const writeBufferBytes = writeBufferBytesOf(config);
+  const writeBufferBytes = Math.min(fitted(config, WRITE_BUFFER_BYTES), SMALL_WRITE_BUFFER_BYTES);
   const growthBytes = Math.max(STORE_GARBAGE_BYTES / 8, fitted(config, STORE_GARBAGE_BYTES));
   const startStoreThread = (): ReturnType<typeof startThread> => {
     // The thread pauses between moves, and frees its memory by exiting.
@@ -165,7 +159,11 @@ export function entryCacheBytesOf(config: Config): number {
   return Math.min(fitted(config, ENTRY_CACHE_BYTES), config.checkpointEveryBytes);
 }
 
-function open(config: Config, parts: MemberParts, loading: BreakableLoading): Promise<Member> {
+async function open(
+  config: Config,
+  parts: MemberParts,
+  loading: BreakableLoading,
+): Promise<Member> {
   const { cluster } = config;
   const nodeId = nodeIdOf(config);
   const { directory, disk, mirrorFile } = parts;
@@ -180,7 +178,7 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
       sourceId: parseUuid(mirrorFile.sourceId)!,
       ownTerm: mirrorFile.ownTerm ?? Infinity,
     },
-    dataVersion: dataVersionOf(directory, config.clusterVersionMax, parts.log),
+    dataVersion: await openDataVersion(directory, config.clusterVersionMax, parts.log),
     clusterVersionMax: config.clusterVersionMax,
     snapshots: directory.snapshots,
     diskGate: disk.gate,

@@ -48,6 +48,7 @@ import { canSharePort } from '../threads/edge/shared-port.ts';
 import { createRings } from '../threads/rings.ts';
 import type { Rings } from '../threads/rings.ts';
 import { logContainerLimits } from './container-limits.ts';
+import { refuseOldHold } from './data-version.ts';
 import { fitToFileLimit, kafkaShareOf, readFileLimit } from './file-limit.ts';
 import { InternalErrors } from '../logging/internal-errors.ts';
 import { entryCacheBytesOf, nodeIdOf, openMember } from './open-member.ts';
@@ -197,6 +198,7 @@ interface NodeParts extends OpenOptions {
 async function openNode(config: Config, options: OpenOptions): Promise<RunningNode | undefined> {
   const { log, signal } = options;
   signal.throwIfAborted();
+  await refuseOldHold(config.clusterVersionMax, config.dataDirectory);
   const rng = new SystemRng();
   const scheduler = options.isEmbedded
     ? guardedScheduler(SYSTEM_SCHEDULER, options.onFailure)

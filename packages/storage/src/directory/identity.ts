@@ -43,8 +43,12 @@ export function newIdentity(nodeId: NodeId, rng: Rng): NodeIdentity {
 }
 
 /** Writes the file atomically and syncs it and its directory. */
-export async function writeIdentity(directory: string, file: IdentityFile): Promise<void> {
-  await writeFileAtomically(join(directory, IDENTITY_FILE), render(file));
+export async function writeIdentity(
+  directory: string,
+  file: IdentityFile,
+  name = IDENTITY_FILE,
+): Promise<void> {
+  await writeFileAtomically(join(directory, name), render(file));
 }
 
 /**

@@ -13,7 +13,7 @@ import { openDataDirectory } from './data-directory.ts';
 import type { DataDirectory, DataDirectoryOptions } from './data-directory.ts';
 import { hasSystemCode, StorageError } from '../errors.ts';
 import { syncDirectory } from '../files.ts';
-import { IDENTITY_FILE, readIdentity } from './identity.ts';
+import { IDENTITY_FILE, readIdentity, writeIdentity } from './identity.ts';
 import { RECOVERING_FILE } from './unfinished.ts';
 
 /**
@@ -34,8 +34,12 @@ export async function openForRecovery(
 
 /**
  * Renames identity.json, so that no node can start from the directory. Call it before any change.
+ * @param versionMin the directory is marked with at least this version.
  */
-export async function beginRecovery({ path }: DataDirectory): Promise<void> {
+export async function beginRecovery(
+  { path, identity, version }: DataDirectory,
+  versionMin = 1,
+): Promise<void> {
   try {
     await rename(join(path, IDENTITY_FILE), join(path, RECOVERING_FILE));
   } catch (error) {
@@ -43,6 +47,9 @@ export async function beginRecovery({ path }: DataDirectory): Promise<void> {
     if (!hasSystemCode(error, 'ENOENT')) throw error;
   }
   await syncDirectory(path);
+  // Not `version.raise`, which would bring identity.json back.
+  if (version.current < versionMin)
+    await writeIdentity(path, { identity, version: versionMin }, RECOVERING_FILE);
 }
 
 /** Removes the older checkpoints, which describe the old cluster, and lets a node start again. */

@@ -1,3 +1,3 @@
-// The checkpoint records that only cluster version 1 writes.
+// Reads the checkpoint records of cluster version 1.
 
-export { PartitionReader, writePartition } from './partition-records.ts';
+export { PartitionReader } from './partition-records.ts';

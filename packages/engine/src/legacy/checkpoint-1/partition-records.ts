@@ -1,82 +1,18 @@
 // The checkpoint format of cluster version 1, with one record per partition. Numbers and times are
 // delta-encoded, so a typical partition takes about 45 bytes.
 
-import { assert, CodecError } from '@queen-ts/base';
-import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import { readTime, writeTime } from '@queen-ts/protocol';
-import type { FrozenRows } from '../../messaging/partitions/checkpoint-batches.ts';
-import { RECORD } from '../../state/checkpoint-format.ts';
+import { CodecError } from '@queen-ts/base';
+import type { ByteReader } from '@queen-ts/base';
+import { readTime } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
-import type { BlockTail, FrozenTails } from '../../tables/block-tails.ts';
+import type { BlockTail } from '../../tables/block-tails.ts';
 
 /** The previous partition, which is the base of the deltas. */
-export interface PartitionBefore {
+interface PartitionBefore {
   number: number;
   createdUs: number;
-}
-
-/** Writes the row of a partition and of its blocks. */
-export function writePartition(
-  writer: ByteWriter,
-  { partitions, blocks }: FrozenRows,
-  row: number,
-  before: PartitionBefore,
-): void {
-  const number = partitions.number.get(row);
-  const createdUs = partitions.createdUs.get(row);
-  const lastAppendUs = partitions.lastAppendUs.get(row);
-  const logStart = partitions.logStart.get(row);
-  const nameLength = partitions.names.nameLength(row);
-  writer.u8(RECORD.PARTITION);
-  writer.varint(number - before.number);
-  writer.varint(partitions.queue.get(row));
-  writer.varint(nameLength);
-  const nameAt = writer.reserve(nameLength);
-  partitions.names.copyName(row, writer.bytes, nameAt);
-  writer.varint(partitions.ordinal.get(row));
-  writer.varint(logStart);
-  writer.varint(partitions.tail.get(row) - logStart);
-  writer.varint(partitions.retainedBytes.get(row));
-  writeTime(writer, createdUs, before.createdUs);
-  writer.u8(lastAppendUs === 0 ? 0 : 1);
-  if (lastAppendUs !== 0) writeTime(writer, lastAppendUs, createdUs);
-  writeTime(writer, partitions.activeUs.get(row), createdUs);
-  const tail = partitions.tail.get(row);
-  if (tail > logStart) writeTail(writer, tailOf(blocks, row), { tail, createdUs });
-  before.number = number;
-  before.createdUs = createdUs;
-}
-
-function tailOf(blocks: FrozenTails, row: number): BlockTail {
-  const tail = blocks.get(row);
-  assert(tail !== undefined, () => `partition row ${row} has messages without a block`);
-  return tail;
-}
-
-/** Writes the location of a non-empty partition's newest block, and its newest page. */
-function writeTail(
-  writer: ByteWriter,
-  blocks: BlockTail,
-  at: { readonly tail: number; readonly createdUs: number },
-): void {
-  const { newest, number, retained, oldestUs, page } = blocks;
-  writer.varint(retained);
-  writer.varint(number);
-  writeTime(writer, oldestUs, at.createdUs);
-  writer.varint(newest.entryIndex);
-  writer.varint(newest.blockStart);
-  writer.varint(newest.blockSize);
-  writer.varint(newest.count);
-  writer.u8(page === undefined ? 0 : 1);
-  if (page === undefined) return;
-  writer.varint(newest.entryIndex - page.entryIndex);
-  writer.varint(page.blockStart);
-  writer.varint(page.blockSize);
-  writer.varint(page.count);
-  writer.varint(at.tail - page.baseOffset);
-  writeTime(writer, page.createdUs, at.createdUs);
 }
 
 function readTail(

@@ -8,6 +8,9 @@ import type { ProtocolFeature } from '../feature.ts';
 /** The newest cluster version that this build supports. The first release is version 1. */
 export const CLUSTER_VERSION_MAX = 7;
 
+/** The oldest cluster version at which this build plans and serves. It replays older data, and raises it at once. */
+export const CLUSTER_VERSION_MIN = 7;
+
 /** Raises the version. The first effect of its entry, or the second after the genesis. */
 const RAISED = storedRecord('clusterVersion', { version: field.uint });
 

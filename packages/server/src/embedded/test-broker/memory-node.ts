@@ -10,6 +10,7 @@ import type { Config } from '../../config/config.ts';
 import { createEdge } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { createRegistry } from '../../metrics/registry.ts';
+import { refuseOldHold } from '../../process/data-version.ts';
 import { memberOptions } from '../../process/open-member.ts';
 import type { MemberRuntime } from '../../process/open-member.ts';
 import { SystemRng } from '../../system/system.ts';
@@ -92,6 +93,7 @@ export class MemoryHost {
 
   /** Opens a member, which is alone unless `overrides` name others. The first one must be the leader. */
   async open(config: Config, overrides: Partial<MemberOptions> = {}): Promise<Member> {
+    await refuseOldHold(config.clusterVersionMax);
     const options = memberOptions(config, this.#runtime);
     const store = new SteppedLog();
     const hardState = new MemoryHardStateStore(1);

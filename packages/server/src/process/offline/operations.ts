@@ -5,6 +5,7 @@ import { formatUuid } from '@queen-ts/base';
 import { contentsOf, loadOffline, loadStoppedMember, refound } from '@queen-ts/cluster';
 import type { NodeId, StoppedMember, StoppedMemberParts } from '@queen-ts/cluster';
 import { SiteState } from '@queen-ts/engine/internal';
+import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import {
   BackupReader,
   beginRecovery,
@@ -21,6 +22,7 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { StartRefusal } from '../../system/refusal.ts';
 import { runAfter, SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from '../../system/system.ts';
+import { refuseOldHold } from '../data-version.ts';
 import { ChainInput } from './chain-input.ts';
 import type { EntryBatch } from './chain-input.ts';
 import { prepareSalvage, TOLERATE_DAMAGE } from './salvage.ts';
@@ -35,6 +37,7 @@ export interface OfflineSettings {
   /** The id of a restored node. */
   readonly nodeId: number;
   readonly dedupMemoryBytes: number;
+  readonly clusterVersionMax?: number | undefined;
 }
 
 /** Checks every checksum of a backup and loads its state. `file` is `-` for standard input. */
@@ -112,6 +115,7 @@ export async function recoverMember(
   { dir, isConfirmed, isSalvage = false }: RecoverRequest,
   settings: OfflineSettings,
 ): Promise<object> {
+  await refuseOldHold(settings.clusterVersionMax, dir);
   const directory = await openForRecovery({ ...DIRECTORY_OPTIONS, path: dir });
   return withMember(directory, settings, async (opened) => {
     const { engine, log, commitIndex, membership } = opened.member;
@@ -177,7 +181,8 @@ async function foundCluster(
       ...engine.site,
       generation: engine.site.generation + 1,
     };
-  await beginRecovery(directory);
+  // The new checkpoint has today's format, whatever the version of the state in it.
+  await beginRecovery(directory, CLUSTER_VERSION_MIN);
   const clusterId = await refound(member, parts);
   // The damaged files stay until the checkpoint is written, so that a run after a crash finds the same losses.
   await salvage?.segments.commit();

@@ -25,7 +25,12 @@ const Request = z.discriminatedUnion('operation', [
 ]);
 
 /** Only these are read, so that a mistake in an unrelated variable does not block a recovery. */
-const VARIABLES = ['QUEEN_RAFT_NODE_ID', 'HOSTNAME', 'QUEEN_DEDUP_MEMORY_BYTES'];
+const VARIABLES = [
+  'QUEEN_RAFT_NODE_ID',
+  'HOSTNAME',
+  'QUEEN_DEDUP_MEMORY_BYTES',
+  'QUEEN_RAFT_MAX_CLUSTER_VERSION',
+];
 
 /** Resolves with the exit code. */
 export async function runOffline(json: string): Promise<number> {
