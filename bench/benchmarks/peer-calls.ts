@@ -1,5 +1,4 @@
-// The cost of encoding and decoding a forwarded push and its response, in each version of the peer
-// protocol. There is no network.
+// The cost of encoding and decoding a forwarded push and its response. There is no network.
 
 import {
   CALL,
@@ -18,7 +17,7 @@ const STEP_MS = 50;
 const WORDS = [0xfeed_0001, 0xfeed_0002, 0xfeed_0003, 5] as const;
 
 export const benchmark = defineBenchmark({
-  what: 'encoding a forwarded push in each version of the peer protocol',
+  what: 'encoding a forwarded push and its response',
   options: {},
   quick: '',
   rounds: 15,
@@ -26,14 +25,13 @@ export const benchmark = defineBenchmark({
   measure: async (run) => {
     for (const count of [1, 100, 10_000]) {
       await run.turns({}, async () => ({
-        [`push of ${count}, protocol 1`]: turnOf(count, 1),
-        [`push of ${count}, protocol 2`]: turnOf(count, 2),
+        [`push of ${count}`]: turnOf(count),
       }));
     }
   },
 });
 
-function turnOf(count: number, version: number): Turn {
+function turnOf(count: number): Turn {
   const items = times(count, (i) => ({
     queue: 'orders',
     partition: `customer-${i}`,
@@ -42,8 +40,8 @@ function turnOf(count: number, version: number): Turn {
   }));
   const command = pushCommand(items, { idBase: [1, 2, 3, 4], hashKey: Uint32Array.of(5, 6, 7, 8) });
   const body = { command, requestId: { words: WORDS, isClientKey: false } };
-  const request = encodeCall({ kind: CALL.SUBMIT, body }, version);
-  const call = { kind: CALL.SUBMIT, body, sizeHint: request.bytes.length + 512 };
+  const call = { kind: CALL.SUBMIT, body };
+  const request = encodeCall(call);
   const value: PushOutcome = {
     kind: 'push',
     statuses: new Uint8Array(count),
@@ -54,9 +52,9 @@ function turnOf(count: number, version: number): Turn {
   const result = { index: 1_000_000, value };
   return async () => ({
     'call (B)': request.bytes.length,
-    'encode (µs)': microsecondsOf(() => encodeCall(call, version)),
+    'encode (µs)': microsecondsOf(() => encodeCall(call)),
     'decode (µs)': microsecondsOf(() => decodeCall(request)),
-    'response (µs)': microsecondsOf(() => decodeResponse(encodeResponse(result, version), version)),
+    'response (µs)': microsecondsOf(() => decodeResponse(encodeResponse(result))),
   });
 }
 

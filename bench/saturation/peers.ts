@@ -59,7 +59,7 @@ export function playPeers(
     if (callKind !== CALL.HISTORY)
       return core.send({ kind: 'requestFailed', id, reason: 'unreachable', outcome: 'notApplied' });
     const history = { leaderTerm: 0, lastIndex: 0, commitIndex: 0, found: [], earlier: [] };
-    core.send({ kind: 'result', id, value: encodeResponse({ index: 0, value: history }, version) });
+    core.send({ kind: 'result', id, value: encodeResponse({ index: 0, value: history }) });
   }
 
   function follow(it: Sent['messages'][number]): void {

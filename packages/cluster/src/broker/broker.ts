@@ -121,8 +121,6 @@ export interface BrokerStatus {
   readonly isDiskStalled?: boolean;
   /** The cluster's clock minus this node's wall clock, in microseconds. */
   readonly clockOffsetUs: number;
-  /** False while `clockOffsetUs` is a guess, because this node has not seen log time since its start. */
-  readonly knowsLogTime?: boolean;
   /** Set once the node stopped for good; the process is about to exit. */
   readonly failure: string | undefined;
   /** The work that this node, while it leads, has set aside after internal errors. */

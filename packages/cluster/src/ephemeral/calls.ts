@@ -38,26 +38,24 @@ export type EphemeralCall =
     }
   /** Sent once all owners have deleted a queue: the receiver must announce its groups again. */
   | { readonly op: 'forget'; readonly queue: string }
-  /**
-   * Responds once the receiver has applied the log up to `index`; the first release does not wait.
-   */
+  /** Responds once the receiver has applied the log up to `index`. */
   | { readonly op: 'catchUp'; readonly index: number }
   /**
-   * Transfers messages to their new owner; the response is how many of them did not fit. From peer protocol 7 the call has
-   * an `id`, and a repeat gets the first response.
+   * Transfers messages to their new owner; the response is how many of them did not fit. A repeat of the
+   * `id` gets the first response.
    */
-  | { readonly op: 'adopt'; readonly shipments: readonly Shipment[]; readonly id?: TransferId }
-  /** A stopping member names the receiver's transfers that it has stored. From peer protocol 7. */
+  | { readonly op: 'adopt'; readonly shipments: readonly Shipment[]; readonly id: TransferId }
+  /** A stopping member names the receiver's transfers that it has stored. */
   | { readonly op: 'receipts'; readonly receipts: readonly Receipt[] }
-  /** A former owner gives an owner its consumer groups. From peer protocol 7. */
+  /** A former owner gives an owner its consumer groups. */
   | { readonly op: 'adoptGroups'; readonly groups: GroupsPage['groups'] }
-  /** Gives a new owner the keys of recent pushes. From peer protocol 6. */
+  /** Gives a new owner the keys of recent pushes. */
   | { readonly op: 'adoptKeys'; readonly keys: PushKeys }
-  /** Responds with true once the receiver has nothing left to move, or with false after a wait. From peer protocol 6. */
+  /** Responds with true once the receiver has nothing left to move, or with false after a wait. */
   | { readonly op: 'hasMoved' }
   /** The leader publishes the owner view; the response is a {@link Presence}. */
   | { readonly op: 'view'; readonly proof: Proof | undefined }
-  /** Tells the leader that the sender is shutting down. From peer protocol 7, `leftEpoch` says that this process has finished its handover. */
+  /** Tells the leader that the sender is shutting down. `leftEpoch` says that this process has finished its handover. */
   | { readonly op: 'leave'; readonly leftEpoch?: string };
 
 /** Names one transfer of messages. */

@@ -47,12 +47,6 @@ export class EphemeralPeers {
     return this.#parts.transport?.requestVersion(member) !== undefined;
   }
 
-  /** The peer protocol of a call that is made in this turn. Infinity if no call would go over a connection. */
-  versionOf(member: NodeId): number {
-    const { self, transport } = this.#parts;
-    return (member === self ? undefined : transport?.requestVersion(member)) ?? Infinity;
-  }
-
   /** Sends a call to a member, which may be this one. Rejects with BrokerError. */
   async at<T>(
     member: NodeId,
@@ -63,10 +57,9 @@ export class EphemeralPeers {
     if (member === self) return (await this.#parts.serve(call, signal)) as T;
     if (transport === undefined) throw unowned();
     const body: EphemeralRequest = { view: ownership.view, call };
-    const sizeHint = call.op === 'push' ? call.push.body.length + 1024 : 1024;
     counters.forwardedTotal += 1;
     try {
-      const request = { kind: CALL.EPHEMERAL, body, sizeHint, deadlineUs, signal };
+      const request = { kind: CALL.EPHEMERAL, body, deadlineUs, signal };
       return (await callPeer(transport, member, request)).value as T;
     } catch (error) {
       if (isMoved(error) && error.details !== undefined) {

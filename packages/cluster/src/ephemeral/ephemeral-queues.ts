@@ -26,7 +26,6 @@ import type {
   EphemeralPush,
   RequestId,
 } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker/broker.ts';
 import { POP_GRACE_US } from '../broker/request.ts';
@@ -68,10 +67,7 @@ export interface EphemeralQueuesParts {
   readonly rng: Rng;
   readonly limits: EphemeralLimits;
   /** Returns the replicated settings, including queue declarations and the pause switch. */
-  readonly settings: () => Pick<
-    Settings,
-    'clusterVersion' | 'ephemeral' | 'maintenance' | 'ephemeralAllowance'
-  >;
+  readonly settings: () => Pick<Settings, 'ephemeral' | 'maintenance' | 'ephemeralAllowance'>;
   /** Undefined for a standalone node. */
   readonly transport: CallTransport | undefined;
   /** Absent if the queues run without a member. */
@@ -287,13 +283,6 @@ export class EphemeralQueues {
   list(access?: Access): EphemeralListing {
     this.local.refresh();
     return listingOf(this.local.store, access);
-  }
-
-  /** Throws `cluster_version` while some member may not know about tenants. */
-  requireTenancy(): void {
-    if (this.#parts.settings().clusterVersion >= SINCE_VERSION.tenants) return;
-    const message = `tenants need cluster version ${SINCE_VERSION.tenants}: upgrade every member`;
-    throw new BrokerError('cluster_version', message);
   }
 
   /** The depth of this node's part of a queue; undefined when it has no part. */

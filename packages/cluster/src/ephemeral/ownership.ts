@@ -19,7 +19,7 @@ export interface OwnerView {
   readonly holdings: readonly string[];
   /** Former owners that went silent while holding messages, with their epoch. They may return. */
   readonly missing: readonly (readonly [member: NodeId, epoch: string])[];
-  /** Other members that may still hand messages over, such as former owners. Releases up to 0.4.0 ignore it. */
+  /** Other members that may still hand messages over, such as former owners. */
   readonly leaving?: readonly NodeId[];
 }
 

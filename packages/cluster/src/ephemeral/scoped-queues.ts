@@ -22,7 +22,7 @@ export type EphemeralAccess = Pick<
   'isEnabled' | 'push' | 'pop' | 'release' | 'ack' | 'reset' | 'delete' | 'list' | 'depth'
 >;
 
-/** Its methods are those of {@link EphemeralQueues}; they also fail with `forbidden` and `cluster_version`. */
+/** Its methods are those of {@link EphemeralQueues}; they also fail with `forbidden`. */
 export class ScopedEphemeralQueues implements EphemeralAccess {
   readonly #all: Pick<EphemeralQueues, keyof EphemeralQueues>;
   readonly #access: Access;
@@ -37,14 +37,14 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
   }
 
   async push(push: EphemeralPush, deadlineUs: number, requestId?: RequestId): Promise<void> {
-    return this.#all.push({ ...push, queue: this.#sentKey(push.queue) }, deadlineUs, requestId);
+    return this.#all.push({ ...push, queue: this.#key(push.queue) }, deadlineUs, requestId);
   }
 
   async pop(
     pop: EphemeralPop,
     options: EphemeralPopOptions,
   ): Promise<EphemeralDelivery | undefined> {
-    return this.#all.pop({ ...pop, queue: this.#sentKey(pop.queue) }, options);
+    return this.#all.pop({ ...pop, queue: this.#key(pop.queue) }, options);
   }
 
   release(delivery: EphemeralDelivery): void {
@@ -52,7 +52,7 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
   }
 
   async ack(ack: EphemeralAck, deadlineUs: number, requestId?: RequestId): Promise<Uint8Array> {
-    return this.#all.ack({ ...ack, queue: this.#sentKey(ack.queue) }, deadlineUs, requestId);
+    return this.#all.ack({ ...ack, queue: this.#key(ack.queue) }, deadlineUs, requestId);
   }
 
   async reset(queue: string, requestId?: RequestId): Promise<number> {
@@ -60,7 +60,7 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
   }
 
   async delete(queue: string, requestId?: RequestId): Promise<boolean> {
-    return this.#all.delete(this.#sentKey(queue), requestId);
+    return this.#all.delete(this.#key(queue), requestId);
   }
 
   list(): EphemeralListing {
@@ -75,12 +75,5 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
     if (isGranted(this.#access.grants, queue)) return tenantKey(this.#access.tenant, queue);
     const { code, message } = notGranted(queue);
     throw new BrokerError(code, message);
-  }
-
-  /** The key for a call that may go to another member. Throws unless all members support it. */
-  #sentKey(queue: string): string {
-    const key = this.#key(queue);
-    if (key !== queue) this.#all.requireTenancy();
-    return key;
   }
 }

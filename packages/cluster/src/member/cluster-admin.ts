@@ -87,16 +87,14 @@ export class ClusterAdmin {
   async viewOf(id: NodeId, deadlineUs: number): Promise<NodeView> {
     if (id === this.#parts.local.raftStatus.id) return this.view();
     const view = await this.#ask(id, { kind: CALL.NODE_VIEW, body: {}, deadlineUs });
-    return this.#withVersions(view as NodeView);
+    return view as NodeView;
   }
 
   /** The leader's view of the cluster. Rejects with `no_leader` when it is unreachable. */
   async leaderView(deadlineUs: number): Promise<NodeView> {
     const { leaderId } = this.#parts.local;
     if (leaderId === this.#parts.local.raftStatus.id) return this.view();
-    return this.#withVersions(
-      await this.#askLeader({ kind: CALL.NODE_VIEW, body: {}, deadlineUs }),
-    );
+    return this.#askLeader({ kind: CALL.NODE_VIEW, body: {}, deadlineUs });
   }
 
   /** Reads KV rows of the default tenant on another node, which must lead. A node that is no member can do this too. */
@@ -151,17 +149,6 @@ export class ClusterAdmin {
       .filter((peer) => peer.state === 'replicate')
       .sort((a, b) => b.matchIndex - a.matchIndex || a.ticksSinceHeard - b.ticksSinceHeard);
     return best?.id ?? 0;
-  }
-
-  /** Fills in the versions that are missing from the view of a member of the first release. */
-  #withVersions(view: NodeView): NodeView {
-    if (Object.hasOwn(view, 'clusterVersion')) return view;
-    const { versions } = this.#parts.local;
-    const members = view.members.map((member) => ({
-      ...member,
-      supportedVersion: versions.supportedBy(member.nodeId as NodeId) ?? null,
-    }));
-    return { ...view, clusterVersion: 1, members };
   }
 
   /**

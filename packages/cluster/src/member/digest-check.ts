@@ -2,7 +2,6 @@
 // (invariant I9). A member whose state differs from a majority's stops: it would serve wrong results.
 
 import type { Clock } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { votersOf } from '@queen-ts/raft';
 import type { NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
@@ -93,7 +92,6 @@ export class DigestCheck {
   /** The digest of a peer at `index`; undefined when it cannot tell or does not respond. */
   async #ask(peer: NodeId, index: number): Promise<string | undefined> {
     const { transport, clock } = this.#parts;
-    if ((transport.requestVersion(peer) ?? 0) < SINCE_VERSION.memberChecks) return undefined;
     const body: DigestCall = { index };
     const call = { kind: CALL.DIGEST, body, deadlineUs: clock.monotonicUs() + CALL_US };
     const response = await callPeer(transport, peer, call).catch(() => undefined);

@@ -16,7 +16,6 @@ let leaderId: NodeId | 0;
 let sent: { to: NodeId; kind: number; used: number }[];
 let response: () => Promise<Uint8Array>;
 let peers: object[];
-let isReceivingSnapshot: boolean;
 let reports: DiskReports;
 
 beforeEach(() => {
@@ -25,7 +24,6 @@ beforeEach(() => {
   leaderId = ONE;
   sent = [];
   peers = [];
-  isReceivingSnapshot = false;
   response = async () => new Uint8Array(0);
   const voter = (id: NodeId) => ({ id, role: 'voter', incarnation: 7, address: '' }) as const;
   const learner = { id: LEARNER, role: 'learner', incarnation: 7, address: '' } as const;
@@ -39,12 +37,11 @@ beforeEach(() => {
         return leaderId;
       },
       raftStatus: { id: ONE, membership, peers, firstIndex: 100 } as RaftStatus,
-      status: () => ({ log: { isReceivingSnapshot } }),
     },
     transport: {
       requestVersion: () => 2,
       request(to, { kind, bytes }) {
-        sent.push({ to, kind, used: decodeCall<DiskCall>({ kind, bytes, version: 2 }).used });
+        sent.push({ to, kind, used: decodeCall<DiskCall>({ kind, bytes }).used });
         return response();
       },
     },
@@ -115,13 +112,6 @@ describe('another member', () => {
     await time.settle();
     reports.report(0.5);
     expect(sent.map(({ used }) => used)).toEqual([0.3, 0.5]);
-  });
-
-  it('reports nothing while it receives a snapshot', () => {
-    leaderId = TWO;
-    isReceivingSnapshot = true;
-    reports.report(0.9);
-    expect([sent, gate.isClosed]).toEqual([[], false]);
   });
 
   it('keeps it to itself while there is no leader', () => {

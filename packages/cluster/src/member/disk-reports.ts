@@ -18,7 +18,7 @@ const SEND_US = 1_000_000;
 
 /** Dependencies of {@link DiskReports}. */
 export interface DiskReportsParts {
-  readonly local: Pick<NodeBroker, 'isLeader' | 'leaderId' | 'raftStatus' | 'status'>;
+  readonly local: Pick<NodeBroker, 'isLeader' | 'leaderId' | 'raftStatus'>;
   /** Undefined for a standalone node. */
   readonly transport: CallTransport | undefined;
   readonly gate: DiskGate;
@@ -40,8 +40,6 @@ export class DiskReports {
   report(used: number): void {
     const { local, gate } = this.#parts;
     const { id } = local.raftStatus;
-    // A leader of an earlier release would count this report.
-    if (!local.isLeader && local.status().log.isReceivingSnapshot) return;
     gate.report({ nodeId: id, used });
     gate.retain(local.isLeader ? [id, ...this.#heardVoters()] : [id]);
     if (!local.isLeader && local.leaderId !== 0) this.#send(local.leaderId, used);

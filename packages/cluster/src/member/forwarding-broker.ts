@@ -21,7 +21,7 @@ import type {
 } from '@queen-ts/protocol';
 import { priorityOf } from '@queen-ts/protocol/internal';
 import type { Priority } from '@queen-ts/protocol/internal';
-import { callerOfAccess, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { callerOfAccess } from '@queen-ts/protocol/internal';
 import type { Calendar } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
 import type {
@@ -58,7 +58,7 @@ import {
   callPeer,
   decodeResponse,
   encodeCall,
-  versionFor,
+  requireConnection,
 } from '../transport/calls/peer-calls.ts';
 import type {
   CallTransport,
@@ -79,7 +79,7 @@ import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
 import { openValue, sealedIfSecret } from './sealed-calls.ts';
 import type { Sealed } from './sealed-calls.ts';
-import { mintRequestId, SHARED_CALL_VERSION } from './shared-call.ts';
+import { mintRequestId } from './shared-call.ts';
 
 /** How long a forwarded response waits for this node to apply its entry, in microseconds. */
 const CATCH_UP_US = 250_000;
@@ -211,11 +211,10 @@ export class MemberBroker implements Broker {
           : local.submit(command, { deadlineUs, requestId }),
       there: async (leader, _, isInDoubt) => {
         this.#checkVersion(command, leader);
-        const id =
-          isInDoubt && this.#takesResendTimes(leader) ? { ...requestId, sinceUs } : requestId;
+        const id = isInDoubt ? { ...requestId, sinceUs } : requestId;
         const body = sealedIfSecret(local, { command, requestId: id });
         const isEncoded = id === requestId && command.kind === 'push' && !command.sealings;
-        const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
+        const request = { kind: CALL.SUBMIT, body };
         const response = await this.#ask(leader, request, {
           encoded: isEncoded ? options.encodedCall : undefined,
           priority: priorityOf(command.kind),
@@ -352,10 +351,8 @@ export class MemberBroker implements Broker {
         },
         there: async (leader, isLate, isInDoubt) => {
           this.#checkVersion(command, leader);
-          const tellsArrival = isLate && this.#takesResendTimes(leader);
-          const id =
-            tellsArrival && isInDoubt && command.autoAck ? { ...requestId, sinceUs } : requestId;
-          const call: PopCall = { command: attempts.begin(tellsArrival), wait, requestId: id };
+          const id = isInDoubt && command.autoAck ? { ...requestId, sinceUs } : requestId;
+          const call: PopCall = { command: attempts.begin(isLate), wait, requestId: id };
           const request = { kind: CALL.POP, body: call };
           const response = await this.#ask(leader, request, {
             priority: 'pop',
@@ -377,10 +374,6 @@ export class MemberBroker implements Broker {
       for (const leaseId of attempts.doubt()) this.release(leaseId);
       throw error;
     }
-  }
-
-  #takesResendTimes(leader: NodeId): boolean {
-    return (this.#parts.transport.requestVersion(leader) ?? Infinity) >= SINCE_VERSION.resendTimes;
   }
 
   /** Returns a function that gives the subscription mode `new`, counted from this moment. */
@@ -427,8 +420,6 @@ export class MemberBroker implements Broker {
     const { local } = this.#parts;
     const newest = newestIndexOf(outcome);
     if (newest === 0 || (await local.applied(newest, 0))) return;
-    const hasSegments =
-      (this.#parts.transport.requestVersion(leader) ?? Infinity) >= SINCE_VERSION.segments;
     const overlay = new OverlaidPayloads(local.payloads);
     try {
       for (const blocks of missingBlocks(outcome, local.replica.appliedIndex)) {
@@ -436,7 +427,7 @@ export class MemberBroker implements Broker {
           index,
           from,
           to: from + blockSize,
-          ...(hasSegments && { stream }),
+          stream,
         }));
         const request = { kind: CALL.PAYLOADS, body: { ranges } };
         const response = await this.#ask(leader, request, { priority: 'pop', deadlineUs });
@@ -524,11 +515,9 @@ export class MemberBroker implements Broker {
     counters.sentTotal += 1;
     counters.inFlight += 1;
     try {
-      const version = versionFor(transport, to);
+      requireConnection(transport, to);
       const request =
-        encoded !== undefined && version >= SHARED_CALL_VERSION
-          ? { kind: call.kind, version, bytes: encoded }
-          : encodeCall(call, version);
+        encoded === undefined ? encodeCall(call) : { kind: call.kind, bytes: encoded };
       length = request.bytes.length;
       counters.inFlightBytes += length;
       const bytes = await this.#budget.within(
@@ -538,7 +527,7 @@ export class MemberBroker implements Broker {
           transport.request(to, request, { deadlineUs, ...(signal !== undefined && { signal }) }),
         caller,
       );
-      const response = decodeResponse(bytes, request.version);
+      const response = decodeResponse(bytes);
       const name = forwardCallOf(call.kind);
       if (name !== undefined) counters.onResponse(name, (clock.monotonicUs() - sentUs) / 1e6);
       return response;
@@ -550,13 +539,4 @@ export class MemberBroker implements Broker {
       counters.inFlightBytes -= length;
     }
   }
-}
-
-/** Estimates a command's encoded size, to avoid the copies of a growing buffer. */
-function sizeHintOf(command: WriteCommand): number {
-  let size = 512;
-  for (const value of Object.values(command)) {
-    if (ArrayBuffer.isView(value)) size += value.byteLength;
-  }
-  return size;
 }

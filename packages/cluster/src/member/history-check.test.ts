@@ -23,8 +23,8 @@ async function copyOf(cluster, id, changes = {}) {
   return { ...disk, log, hardState, checkpoints: new MemoryCheckpointStore((i) => log.term(i)) };
 }
 
-async function start(cluster, id, disk, hold) {
-  const { start: started } = await cluster.add(id, ALL, { disk, hold });
+async function start(cluster, id, disk) {
+  const { start: started } = await cluster.add(id, ALL, { disk });
   started.catch(() => {});
 }
 
@@ -40,11 +40,11 @@ async function pushAll(cluster, name, count) {
 }
 
 /** Restarts everybody, which begins a term. */
-async function restartAll(cluster, hold) {
+async function restartAll(cluster) {
   const ids = [...cluster.members.keys()];
   await cluster.finish(Promise.all(ids.map((id) => cluster.member(id).stop())), 10_000_000);
   cluster.members.clear();
-  for (const id of ids) await start(cluster, id, await copyOf(cluster, id), hold);
+  for (const id of ids) await start(cluster, id, await copyOf(cluster, id));
   await cluster.time.pass(5_000_000);
 }
 
@@ -55,28 +55,26 @@ test.each([
   { name: 'the same term and a longer log', ownTerms: 1, otherTerms: 1, pushes: 30 },
   { name: 'an earlier term', ownTerms: 3, otherTerms: 1, pushes: 2 },
   { name: 'a later term, after a crash', ownTerms: 0, otherTerms: 2, pushes: 30, isCrashed: true },
-  { name: 'cluster version 1', ownTerms: 0, otherTerms: 1, pushes: 2, hold: 1 },
-  { name: 'cluster version 1 and the same term', ownTerms: 1, otherTerms: 1, pushes: 30, hold: 1 },
 ])('a survivor stops before a leader with $name @slow', async (shape) => {
-  const { ownTerms, otherTerms, pushes, isCrashed, hold } = shape;
-  const cluster = await TestMembers.start({ 1: hold, 2: hold, 3: hold });
+  const { ownTerms, otherTerms, pushes, isCrashed } = shape;
+  const cluster = await TestMembers.start();
   await pushAll(cluster, 'old', 3);
   await cluster.time.pass(1_000_000);
   const copies = [await copyOf(cluster, 2), await copyOf(cluster, 3)];
   const { commitIndex } = copies[0].hardState.current;
-  for (let i = 0; i < ownTerms; i++) await restartAll(cluster, hold);
+  for (let i = 0; i < ownTerms; i++) await restartAll(cluster);
   await pushAll(cluster, 'recent', 15);
   await stopAll(cluster);
   const survivor = await copyOf(cluster, 1, isCrashed ? { commitIndex } : {});
   const entries = entriesOf(survivor.log);
 
-  await start(cluster, 2, copies[0], hold);
-  await start(cluster, 3, copies[1], hold);
+  await start(cluster, 2, copies[0]);
+  await start(cluster, 3, copies[1]);
   await cluster.time.pass(5_000_000);
-  for (let i = 1; i < otherTerms; i++) await restartAll(cluster, hold);
+  for (let i = 1; i < otherTerms; i++) await restartAll(cluster);
   await pushAll(cluster, 'diverged', pushes);
   const { term } = cluster.leader.local.raftStatus;
-  await start(cluster, 1, survivor, hold);
+  await start(cluster, 1, survivor);
   await cluster.time.pass(5_000_000);
 
   expect(cluster.failures).toEqual([expect.any(HistoryConflictError)]);

@@ -3,7 +3,6 @@
 // takes entries or a snapshot from a leader, the two compare entries by content.
 
 import type { Clock } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { HistoryConflictError } from '@queen-ts/raft';
 import type { Message, NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
@@ -13,7 +12,6 @@ import { CALL, callPeer } from '../transport/calls/peer-calls.ts';
 import type { CallTransport, HistoryCall } from '../transport/calls/peer-calls.ts';
 import { LogMarks } from './log-marks.ts';
 import type { Mark } from './log-marks.ts';
-import type { NodeView } from './membership-view.ts';
 
 const CALL_US = 2_000_000;
 
@@ -136,12 +134,15 @@ export class HistoryCheck {
   /** The response to a peer's {@link HistoryCall}. */
   respond({ indexes }: HistoryCall): PeerHistory {
     const marks = new LogMarks(this.#parts.local);
+    const { role, term, lastIndex, commitIndex } = marks.status;
     const found = indexes.map((index) => marks.at(index));
     const compacted =
       found[0] === undefined ? marks.compactedAtOrBefore(indexes[0] ?? 0) : undefined;
     return {
-      ...extentOf(marks.status),
-      committed: marks.commandAtOrBefore(marks.status.commitIndex),
+      leaderTerm: role === 'leader' ? term : 0,
+      lastIndex,
+      commitIndex,
+      committed: marks.commandAtOrBefore(commitIndex),
       found,
       earlier: [compacted, this.#firstCommand].filter((mark) => mark !== undefined),
     };
@@ -192,25 +193,9 @@ export class HistoryCheck {
   async #ask(peer: NodeId, body: HistoryCall): Promise<PeerHistory> {
     const { transport, clock } = this.#parts;
     const deadlineUs = clock.monotonicUs() + CALL_US;
-    // Below this version, every release but 0.1.0 supports the history call too.
-    if ((transport.requestVersion(peer) ?? 0) < SINCE_VERSION.memberChecks) {
-      const call = { kind: CALL.NODE_VIEW, body: {}, deadlineUs };
-      const view = (await callPeer(transport, peer, call)).value as NodeView;
-      // The first release, whose view has no cluster version, can only tell where its log ends.
-      if (!Object.hasOwn(view, 'clusterVersion')) {
-        return { ...extentOf(view), committed: undefined, found: [], earlier: [] };
-      }
-    }
     const call = { kind: CALL.HISTORY, body, deadlineUs };
     return (await callPeer(transport, peer, call)).value as PeerHistory;
   }
-}
-
-function extentOf(
-  status: Pick<NodeView, 'role' | 'term' | 'lastIndex' | 'commitIndex'>,
-): Pick<PeerHistory, 'leaderTerm' | 'lastIndex' | 'commitIndex'> {
-  const { role, term, lastIndex, commitIndex } = status;
-  return { leaderTerm: role === 'leader' ? term : 0, lastIndex, commitIndex };
 }
 
 function ownHistory(marks: LogMarks, entriesInFlightMax: number): OwnHistory {

@@ -4,7 +4,6 @@
 import type { Clock } from '@queen-ts/base';
 import { PUSH_PART } from '@queen-ts/protocol';
 import type { Command } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import { CALL, callPeer } from '../transport/calls/peer-calls.ts';
 import type { CallTransport } from '../transport/calls/peer-calls.ts';
@@ -31,7 +30,6 @@ export async function announceLongStep({
   readonly transport: CallTransport;
   readonly clock: Clock;
 }): Promise<void> {
-  if (local.replica.settings.clusterVersion < SINCE_VERSION.longSteps) return;
   const { id: self, membership } = local.raftStatus;
   const call = { kind: CALL.LONG_STEP, body: {}, deadlineUs: clock.monotonicUs() + CONFIRM_US };
   const others = membership.members.filter(({ id }) => id !== self);

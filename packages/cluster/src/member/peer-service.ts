@@ -87,15 +87,15 @@ export class PeerService {
     try {
       const value = await this.#serve(request);
       const index = this.#parts.local.raftStatus.commitIndex;
-      return encodeResponse({ index, value }, request.version);
+      return encodeResponse({ index, value });
     } catch (error) {
-      if (error instanceof BrokerError) return encodeError(error, request.version);
+      if (error instanceof BrokerError) return encodeError(error);
       if (error instanceof CodecError) throw error;
       // A stopping node closes its log before its transport. The caller treats this like a lost connection.
       if ((error as { readonly code?: unknown }).code === 'STORE_CLOSED') throw error;
       // A failure of the call itself would make the caller send it again.
       this.#parts.local.report({ site: 'request', work: `peer call ${request.kind}`, error });
-      return encodeError(internalError(), request.version);
+      return encodeError(internalError());
     }
   }
 

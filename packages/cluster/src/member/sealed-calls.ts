@@ -3,7 +3,6 @@
 
 import { mustSealCommand, peerCipher } from '@queen-ts/engine/internal';
 import { NO_OPENER } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import type { SubmitCall } from '../transport/calls/peer-calls.ts';
 import { decodeValue, encodeValue } from '../transport/calls/peer-values.ts';
@@ -23,7 +22,7 @@ export function sealedIfSecret(local: NodeBroker, call: SubmitCall): SubmitCall 
 
 /** The node must have a key. */
 export function sealValue({ replica }: NodeBroker, value: unknown): Sealed {
-  const plain = encodeValue(value, SINCE_VERSION.jobs);
+  const plain = encodeValue(value);
   return { sealed: peerCipher(replica.engine.state)!.seal(plain, BINDING) };
 }
 
@@ -31,5 +30,5 @@ export function sealValue({ replica }: NodeBroker, value: unknown): Sealed {
 export function openValue({ replica }: NodeBroker, { sealed }: Sealed): unknown {
   const opener = peerCipher(replica.engine.state)?.opener ?? NO_OPENER;
   // The value points into these bytes, and its columns need them aligned.
-  return decodeValue(new Uint8Array(opener.open(sealed, BINDING)), SINCE_VERSION.jobs);
+  return decodeValue(new Uint8Array(opener.open(sealed, BINDING)));
 }

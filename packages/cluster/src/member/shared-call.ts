@@ -3,12 +3,8 @@
 import type { Rng } from '@queen-ts/base';
 import type { SharedRing } from '@queen-ts/base/internal';
 import type { PushCommand, RequestId } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { CALL, decodeCall, encodeCall } from '../transport/calls/peer-calls.ts';
 import type { SubmitCall } from '../transport/calls/peer-calls.ts';
-
-/** The peer protocol version of a shared call. Later ones encode it alike. For an earlier one, the core thread encodes it again. */
-export const SHARED_CALL_VERSION = SINCE_VERSION.prebuiltPushes;
 
 /** A push whose body is a part of its encoded call. */
 interface SharedCall {
@@ -24,10 +20,7 @@ export function shareCall(
   ring: SharedRing,
 ): SharedCall | undefined {
   if (!ring.takes(command.body.length)) return undefined;
-  const call = encodeCall(
-    { kind: CALL.SUBMIT, body: { command, requestId } satisfies SubmitCall },
-    SHARED_CALL_VERSION,
-  );
+  const call = encodeCall({ kind: CALL.SUBMIT, body: { command, requestId } satisfies SubmitCall });
   const encodedCall = ring.copyOf(call.bytes);
   if (encodedCall === undefined) return undefined;
   // Decoded bytes are views, which shows where the body is.

@@ -63,7 +63,7 @@ describe('a closed connection', () => {
     expect(causesOf(cluster)).toEqual([]);
   });
 
-  test('costs one election timeout if the other follower ignores it, as older releases do', async () => {
+  test('costs one election timeout if the other follower ignores it', async () => {
     const { cluster, leader, followers, term } = await founded();
     followers[1].local.disconnected = () => {};
     await leader.transport.stop();

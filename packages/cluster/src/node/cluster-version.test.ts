@@ -1,17 +1,22 @@
-// The cluster version among members in virtual time. A held member looks to its peers like the first
-// release: it reports version 1 and speaks peer protocol 1.
+// The mechanism for the next cluster version, among members in virtual time. The build pretends to have one version more,
+// and a held member looks to its peers like the last release.
 
 import { popCommand, pushCommand } from '@queen-ts/engine/testing';
-import { CLUSTER_VERSION_MAX as NEWEST } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX as NEWEST, CLUSTER_VERSION_MIN as OLD } from '@queen-ts/protocol';
 import { describe, expect, it, vi } from 'vitest';
 import { CALL } from '../transport/calls/peer-calls.ts';
 import { TestMembers } from '../testing/test-members.ts';
 
-// Stands in for a feature of version 2: whatever is done to the queue "new".
-vi.mock('@queen-ts/protocol', async (original) => ({
-  ...(await original()),
-  clusterVersionOf: (command) => ((command.scope ?? command).queue === 'new' ? 2 : 1),
-}));
+// The feature of the next version is whatever is done to the queue "new".
+vi.mock('@queen-ts/protocol', async (original) => {
+  const protocol = await original();
+  const old = protocol.CLUSTER_VERSION_MIN;
+  return {
+    ...protocol,
+    CLUSTER_VERSION_MAX: old + 1,
+    clusterVersionOf: (command) => ((command.scope ?? command).queue === 'new' ? old + 1 : old),
+  };
+});
 
 const versionsOf = (cluster) =>
   [...cluster.members.values()].map(({ admin }) => admin.view().clusterVersion);
@@ -53,22 +58,22 @@ describe('a new cluster', () => {
     }
   });
 
-  it('does not add a node that supports only version 1', async () => {
+  it('does not add a node that supports only the old version', async () => {
     const cluster = await TestMembers.start();
-    expect(await addLearner(cluster, 1)).toMatchObject({ ok: false, refusal: 'unreachable' });
+    expect(await addLearner(cluster, OLD)).toMatchObject({ ok: false, refusal: 'unreachable' });
   });
 
   it('keeps its version when a member is restarted with a hold', async () => {
     const cluster = await TestMembers.start();
-    await cluster.restart(2, 1);
+    await cluster.restart(2, OLD);
     expect(versionsOf(cluster)).toEqual([NEWEST, NEWEST, NEWEST]);
     await expect(useFeature(cluster, cluster.member(2))).resolves.toBeDefined();
   });
 });
 
-describe('a cluster with a member at version 1', () => {
+describe('a cluster with a member at the old version', () => {
   it.each([1, 3])('serves old commands through every member while node %i leads', async (id) => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, id);
     for (const member of cluster.members.values()) {
       await cluster.finish(cluster.push(member, `through-${idOf(member)}`));
@@ -77,20 +82,22 @@ describe('a cluster with a member at version 1', () => {
       });
     }
     expect([versionsOf(cluster), dataVersionsOf(cluster)]).toEqual([
-      [1, 1, 1],
-      [1, 1, 1],
+      [OLD, OLD, OLD],
+      [OLD, OLD, OLD],
     ]);
   });
 
   it.each([1, 3])('refuses a new command on every member while node %i leads', async (id) => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, id);
     const { lastIndex } = cluster.leader.local.raftStatus;
     for (const member of cluster.members.values()) {
       await expect(useFeature(cluster, member)).rejects.toMatchObject({
         code: 'cluster_version',
         message: expect.stringMatching(
-          /version 2, .* version 1 \(node 3 supports only version 1\).*QUEEN_RAFT_MAX_CLUSTER_VERSION/,
+          new RegExp(
+            `version ${NEWEST}, .* version ${OLD} \\(node 3 supports only version ${OLD}\\).*QUEEN_RAFT_MAX_CLUSTER_VERSION`,
+          ),
         ),
       });
     }
@@ -98,7 +105,7 @@ describe('a cluster with a member at version 1', () => {
   });
 
   it('never forwards a new command or pop to an old leader', async () => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, 3);
     const follower = cluster.member(1);
     const request = vi.spyOn(follower.transport, 'request');
@@ -114,13 +121,13 @@ describe('a cluster with a member at version 1', () => {
   });
 
   it('is raised once that member is upgraded, with no request', async () => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     const supported = () =>
       cluster
         .member(1)
         .admin.view()
         .members.map((it) => it.supportedVersion);
-    expect(supported()).toEqual([NEWEST, NEWEST, 1]);
+    expect(supported()).toEqual([NEWEST, NEWEST, OLD]);
     await cluster.restart(3);
     expect([versionsOf(cluster), dataVersionsOf(cluster), supported()]).toEqual([
       [NEWEST, NEWEST, NEWEST],
@@ -131,7 +138,7 @@ describe('a cluster with a member at version 1', () => {
   });
 
   it('is held by a member that is unreachable, whatever it reported before', async () => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, 1);
     cluster.isolate(cluster.member(2));
     await cluster.restart(3);
@@ -144,22 +151,22 @@ describe('a cluster with a member at version 1', () => {
   });
 
   it('is held by a learner until that is removed', async () => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, 1);
-    expect(await addLearner(cluster, 1)).toMatchObject({ ok: true });
+    expect(await addLearner(cluster, OLD)).toMatchObject({ ok: true });
     await cluster.restart(3);
-    expect(versionsOf(cluster)).toEqual([1, 1, 1, 1]);
+    expect(versionsOf(cluster)).toEqual([OLD, OLD, OLD, OLD]);
     await cluster.finish(
       cluster.leader.admin.change({ kind: 'remove', id: 4 }, inSeconds(cluster, 5)),
     );
     expect([versionsOf(cluster), dataVersionsOf(cluster)]).toEqual([
-      [NEWEST, NEWEST, NEWEST, 1],
-      [NEWEST, NEWEST, NEWEST, 1],
+      [NEWEST, NEWEST, NEWEST, OLD],
+      [NEWEST, NEWEST, NEWEST, OLD],
     ]);
   });
 
   it.each([1, 2])('node %i appends the raise only after its directory is marked', async (id) => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, 1);
     const { log, dataVersion } = cluster.disks.get(id);
     const marked = Promise.withResolvers();
@@ -174,10 +181,10 @@ describe('a cluster with a member at version 1', () => {
   });
 
   it('refuses older peers before a follower gets the raise, also during a write', async () => {
-    const cluster = await TestMembers.start({ 3: 1 });
+    const cluster = await TestMembers.start({ 3: OLD });
     await lead(cluster, 1);
     const { broker, transport } = cluster.leader;
-    const supported = vi.spyOn(transport, 'supportedVersion').mockReturnValue(1);
+    const supported = vi.spyOn(transport, 'supportedVersion').mockReturnValue(OLD);
     const required = vi.spyOn(transport, 'requireVersion');
     await cluster.restart(3);
     const { log } = cluster.disks.get(1);
@@ -193,7 +200,7 @@ describe('a cluster with a member at version 1', () => {
       pushes.push(broker.submit(command, { deadlineUs: inSeconds(cluster, 30) }));
     }
     await cluster.time.pass(10_000);
-    expect(dataVersionsOf(cluster)[1]).toBeLessThanOrEqual(required.mock.lastCall?.[0] ?? 1);
+    expect(dataVersionsOf(cluster)[1]).toBeLessThanOrEqual(required.mock.lastCall?.[0] ?? OLD);
     disk.resolve();
     await cluster.finish(Promise.all(pushes), 1_000_000);
     expect(versionsOf(cluster)).toEqual([NEWEST, NEWEST, NEWEST]);

@@ -277,7 +277,6 @@ export class LocalBroker implements NodeBroker {
       catchUpIndex: this.#parts.leadership.catchUpIndex,
       isDiskStalled: this.isDiskStalled,
       clockOffsetUs: this.#parts.leadership.clockOffsetUs,
-      knowsLogTime: this.#parts.leadership.knowsLogTime,
       failure: this.failure?.message,
       ...this.#loop.plans.counters(),
       waitingReads: this.#loop.appendWatch.size,

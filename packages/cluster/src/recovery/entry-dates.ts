@@ -8,18 +8,11 @@ import { HANDOVER_GRACE_US } from '../replication/leader-clock.ts';
 
 /** Returns a function that dates, in microseconds, the command entries that this node has applied by now. */
 export function entryDates(
-  local: Pick<NodeBroker, 'replica' | 'status'>,
+  local: Pick<NodeBroker, 'replica'>,
   clock: Clock,
 ): (command: Entry) => number {
-  const { term, clockOffsetUs, knowsLogTime } = local.status();
   const { calendar } = local.replica.settings;
   const wallUs = Math.ceil(clock.wallUs());
-  // An entry from below cluster version 5 has only its log time, which a new leader sets back. An unknown lag
-  // counts as the largest, so that a restore includes no write from after its moment.
-  const lagOf = (command: Entry): number =>
-    command.term === term && knowsLogTime === true
-      ? Math.min(Math.max(0, Math.ceil(-clockOffsetUs)), HANDOVER_GRACE_US)
-      : HANDOVER_GRACE_US;
   return (command) => {
     const { nowUs, dateUs } = new EntryHeadReader(command.head);
     // A date in the future would end every restore at this entry. The entry is older than this read, and than
@@ -27,6 +20,8 @@ export function entryDates(
     let latestUs = wallUs;
     for (const step of calendar.steps)
       if (step.fromUs > nowUs) latestUs = Math.min(latestUs, step.dateUs);
-    return Math.min(latestUs, dateUs ?? calendar.dateUs(nowUs) + lagOf(command));
+    // An entry from below cluster version 5 has only its log time, which a new leader sets back. Assuming the largest
+    // lag keeps a restore from including a write from after its moment.
+    return Math.min(latestUs, dateUs ?? calendar.dateUs(nowUs) + HANDOVER_GRACE_US);
   };
 }

@@ -4,7 +4,6 @@ import type { Clock } from '@queen-ts/base';
 import { LogHolds } from '@queen-ts/engine/internal';
 import type { LogHold } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Broker } from '../broker/broker.ts';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import type { Scheduler } from '../node/scheduler.ts';
@@ -86,8 +85,7 @@ export class HoldWriter {
 
   async #put(name: string, afterIndex: number, deadlineUs: number): Promise<void> {
     const { broker, local } = this.#parts;
-    const { engine, settings } = local.replica;
-    if (settings.clusterVersion < SINCE_VERSION.logHolds) return local.holdForBackup(afterIndex);
+    const { engine } = local.replica;
     const [lost] = engine.state.feature(LogHolds).hasRoomFor(name) ? [] : this.#lostNames();
     if (lost !== undefined) await broker.submit({ kind: 'setLogHold', name: lost }, { deadlineUs });
     const outcome = await broker.submit({ kind: 'setLogHold', name, afterIndex }, { deadlineUs });

@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { TestMembers } from '../testing/test-members.ts';
 
-async function start(holds = {}) {
-  const cluster = await TestMembers.start(holds);
+async function start() {
+  const cluster = await TestMembers.start();
   const finish = (response) => cluster.finish(response, 100_000);
   const deadline = () => cluster.time.monotonicUs() + 5_000_000;
   const read = (id, hold, afterIndex) =>
@@ -80,15 +80,4 @@ it('a backup creates its hold, never moves it, and renews it until it is closed'
   expect(renewed.renewedAtUs).toBeGreaterThan(opened.renewedAtUs);
   await cluster.time.pass(11_000_000);
   expect(holdsAt(3)).toEqual([{ ...renewed, afterIndex }]);
-});
-
-it('below cluster version 5 only the member that was asked keeps the entries', async () => {
-  const { cluster, read, push, lastIndex, erase } = await start({ 3: 4 });
-  const held = lastIndex();
-  expect((await read(1, 'a', held)).lastIndex).toBe(held);
-  await push();
-  erase();
-  await cluster.time.pass(8_000_000);
-  expect((await read(1, 'a', held)).lastIndex).toBe(lastIndex());
-  expect((await read(2, 'a', held)).afterTerm).toBeNull();
 });

@@ -143,11 +143,6 @@ export class Leadership {
     return this.#nowUs() - this.#ownClock.wallUs();
   }
 
-  /** False from a start until this node leads or receives a new entry. It then takes its wall clock for log time. */
-  get knowsLogTime(): boolean {
-    return this.#clock !== undefined || this.#logTime.nowUs() !== undefined;
-  }
-
   #nowUs(): number {
     if (this.#clock !== undefined) return this.#clock.nowUs();
     const estimateUs = this.#logTime.nowUs() ?? this.#ownClock.wallUs();

@@ -1,9 +1,8 @@
 // Carries monitoring queries between members. The server defines the queries and the reports.
 
 import { BrokerError } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
-import { CALL, callPeer, versionFor } from '../transport/calls/peer-calls.ts';
+import { CALL, callPeer } from '../transport/calls/peer-calls.ts';
 import type { CallTransport } from '../transport/calls/peer-calls.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 
@@ -32,16 +31,12 @@ export class MemberReports {
 
   /**
    * Asks another member. Rejects with PeerRequestError when it does not respond by `deadlineUs`
-   * (monotonic), and with `not_supported` when it speaks a protocol without reports.
+   * (monotonic).
    */
   async ask(nodeId: number, query: object, deadlineUs: number): Promise<unknown> {
     const to = nodeId as NodeId;
     const transport = this.#transport;
     if (transport === undefined) throw new PeerRequestError(to, 'unreachable', 'notApplied');
-    if (versionFor(transport, to) < SINCE_VERSION.memberChecks) {
-      const message = `node ${to} or this node runs at cluster version 1, which has no monitoring reports`;
-      throw new BrokerError('not_supported', message);
-    }
     return (await callPeer(transport, to, { kind: CALL.REPORT, body: query, deadlineUs })).value;
   }
 }

@@ -7,6 +7,7 @@ import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { EngineLimits, EngineOptions } from '@queen-ts/engine';
 import { popCommand, pushCommand } from '@queen-ts/engine/testing';
 import type { Outcome } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import { MemorySnapshotStore } from '@queen-ts/raft/testing';
 import type { EphemeralLoss } from '../ephemeral/ephemeral-member.ts';
@@ -234,7 +235,7 @@ export class TestMembers {
 
 function newDisk(incarnation: number): MemberDisk {
   const dataVersion = {
-    current: 1,
+    current: CLUSTER_VERSION_MIN,
     raise: (version: number): Promise<void> => {
       dataVersion.current = version;
       return Promise.resolve();

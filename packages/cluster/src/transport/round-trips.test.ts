@@ -1,7 +1,6 @@
 // Generated values through the codecs between members. Raft messages are in codecs/message-codec.test.ts.
 
 import { forAll } from '@queen-ts/base/testing/generators';
-import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { BROKER_ERROR, POP_OUTCOME } from '@queen-ts/protocol/testing';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -19,8 +18,6 @@ import {
 } from './testing/arbitrary-frames.ts';
 import { PARTIES } from './testing/arbitrary-message.ts';
 import { framesOf, readerFor } from './testing/wire.ts';
-
-const VERSION = fc.integer({ min: 2, max: CLUSTER_VERSION_MAX });
 
 test.each([
   ['a hello', HELLO, handshake.encodeHello, handshake.decodeHello],
@@ -55,18 +52,16 @@ test.each([
   });
 });
 
-test('the outcome of a pop', async () => {
-  await forAll(fc.tuple(POP_OUTCOME, VERSION), ([value, version]) => {
+test('the outcome of a pop', () => {
+  forAll(POP_OUTCOME, (value) => {
     const response = { index: 7, value };
-    expect(calls.decodeResponse(calls.encodeResponse(response, version), version)).toEqual(
-      response,
-    );
+    expect(calls.decodeResponse(calls.encodeResponse(response))).toEqual(response);
   });
 });
 
-test('an error', async () => {
-  await forAll(fc.tuple(BROKER_ERROR, VERSION), ([error, version]) => {
-    expect(() => calls.decodeResponse(calls.encodeError(error, version), version)).toThrow(
+test('an error', () => {
+  forAll(BROKER_ERROR, (error) => {
+    expect(() => calls.decodeResponse(calls.encodeError(error))).toThrow(
       expect.objectContaining({
         ...Object.fromEntries(Object.entries(error)),
         message: error.message,

@@ -31,9 +31,9 @@ export interface NodeHost {
 /** The facts of one node, as the members route shows them. */
 export interface NodeFacts {
   readonly wallMs: number;
-  /** The cluster's clock minus `wallMs`. A member of an older release does not report it. */
-  readonly clusterClockOffsetMs?: number;
-  /** The release of Node's time zone data, such as `2026c`. An older member reports neither this nor the next. */
+  /** The cluster's clock minus `wallMs`. */
+  readonly clusterClockOffsetMs: number;
+  /** The release of Node's time zone data, such as `2026c`. */
   readonly zoneData?: string | undefined;
   /** The used part of each counter that has an end. */
   readonly numbersUsed?: Record<string, number> | undefined;
@@ -43,8 +43,7 @@ export interface NodeFacts {
   readonly link?: LinkStatus | undefined;
   /** Absent unless segments wait for their repair. */
   readonly damagedSegments?: number | undefined;
-  /** A member of an older release does not report them. */
-  readonly internalErrors?: {
+  readonly internalErrors: {
     readonly count: number;
     readonly lastAt: string | null;
     readonly lastWork: string | null;
@@ -123,7 +122,7 @@ async function numbersUsedOf(
 function errorFactsOf(
   errors: InternalErrors | undefined,
   broker: Pick<Broker, 'status' | 'calendar'>,
-): NonNullable<NodeFacts['internalErrors']> {
+): NodeFacts['internalErrors'] {
   const newest = errors?.newest;
   return {
     count: Object.values(errors?.counts ?? []).reduce((sum, count) => sum + count, 0),

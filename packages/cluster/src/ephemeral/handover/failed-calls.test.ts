@@ -10,8 +10,8 @@ import { Receipts, SENDERS_MAX } from './receipts.ts';
 
 const KEY = { words: [1, 2, 3, 4], isClientKey: true } as const;
 
-async function start(holds = {}) {
-  const members = await TestMembers.start(holds);
+async function start() {
+  const members = await TestMembers.start();
   const cluster = new Cluster(members);
   const { leader } = members;
   const [leaving, other] = members.followers;
@@ -105,22 +105,6 @@ test('a stopping member passes on a group that only it knows', async () => {
   await members.finish(leaving.handOverEphemeral());
   for (const { ephemeral } of [leader, other])
     expect(ephemeral.queues.local.groupsAfter(undefined).groups).toEqual([group]);
-});
-
-test('a member of peer protocol 6 sends and receives transfers without an id', async () => {
-  const { cluster, members, leader } = await start({ 1: 6, 2: 6, 3: 6 });
-  const [leaving] = members.followers;
-  const calls: EphemeralCall[] = [];
-  await cluster.pushAll(leader);
-  delayed(members, leaving, (_, call) => {
-    calls.push(call);
-    return {};
-  });
-  await members.finish(leaving.handOverEphemeral());
-  expect(new Set(calls.map((call) => Object.keys(call).join()))).toEqual(
-    new Set(['op', 'op,shipments']),
-  );
-  expect(await cluster.drain(leader)).toHaveLength(30);
 });
 
 test('a receiver repeats its first decision, refuses older transfers, and remembers a bounded number of senders', () => {

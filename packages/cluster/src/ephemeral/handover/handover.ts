@@ -6,7 +6,6 @@
 // `leaving` and `closing` also end in `left` when the time is up, or when no other member has been connected for one member TTL.
 
 import type { Shipment } from '@queen-ts/ephemeral';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
 import type { Receipt, TransferId } from '../calls.ts';
 import type { PartitionPlace } from '../ownership.ts';
@@ -90,11 +89,7 @@ export class Handover {
   }
 
   /** Serves the call `adopt`. Returns how many messages did not fit, or undefined if the transfer is refused. */
-  adopt(
-    from: NodeId,
-    shipments: readonly Shipment[],
-    id: TransferId | undefined,
-  ): number | undefined {
+  adopt(from: NodeId, shipments: readonly Shipment[], id: TransferId): number | undefined {
     const { self, ownership, local } = this.#parts;
     const store = (): number | undefined => {
       // The true owner may have been told already that this member has nothing for it.
@@ -102,7 +97,7 @@ export class Handover {
       if (!this.isOpen || !shipments.every(isOwn)) return undefined;
       return shipments.reduce((lostCount, shipment) => lostCount + local.adopt(shipment), 0);
     };
-    return id === undefined ? store() : this.#receipts.once(from, id, store);
+    return this.#receipts.once(from, id, store);
   }
 
   /** Serves the call `receipts`. */
@@ -217,7 +212,6 @@ export class Handover {
   async #deliver(member: NodeId, receipts: readonly Receipt[]): Promise<void> {
     const { ownership, peers, clock, memberTtlUs } = this.#parts;
     while (this.#state === 'closing' && ownership.holders.includes(member)) {
-      if (peers.versionOf(member) < SINCE_VERSION.ephemeralTransfers) break;
       try {
         const deadlineUs = clock.monotonicUs() + memberTtlUs;
         await peers.at(member, { op: 'receipts', receipts }, { deadlineUs });
@@ -244,8 +238,7 @@ export class Handover {
     const { host, peers, local, clock, memberTtlUs } = this.#parts;
     const leaderId = host.leaderId();
     if (leaderId === 0) return;
-    const knowsEpoch = peers.versionOf(leaderId) >= SINCE_VERSION.ephemeralTransfers;
-    const left = this.#state === 'left' && knowsEpoch && { leftEpoch: local.store.epoch };
+    const left = this.#state === 'left' && { leftEpoch: local.store.epoch };
     const deadlineUs = clock.monotonicUs() + memberTtlUs;
     peers.at(leaderId, { op: 'leave', ...left }, { deadlineUs }).catch(() => {});
   }

@@ -3,7 +3,6 @@
 // that this member does not know would miss the message.
 
 import { BrokerError } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
 import type { GroupsPage } from '../calls.ts';
 import type { PartitionPlace } from '../ownership.ts';
@@ -93,7 +92,6 @@ export class Incoming {
       after = page.next;
       need.needsGroups = after !== undefined;
     }
-    if (peers.versionOf(member) < SINCE_VERSION.ephemeralHandover) return true;
     return peers.at<boolean>(member, { op: 'hasMoved' }, options());
   }
 

@@ -2,7 +2,6 @@
 // A transfer without a response is repeated under its id. Its messages return to the store only if the receiver cannot have them, or is gone.
 
 import type { Shipment } from '@queen-ts/ephemeral';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
 import { PeerRequestError } from '../../transport/transport.ts';
 import type { EphemeralCall, Receipt, TransferId } from '../calls.ts';
@@ -139,13 +138,12 @@ export class Outgoing {
 
   /** Makes one attempt at the current transfer. Rejects with BrokerError if another must follow. */
   async #transfer(): Promise<void> {
-    const { peers, ownership } = this.#parts;
+    const { ownership } = this.#parts;
     const shipments = this.#shipments;
     if (shipments.length === 0 || this.#isStopped) return;
     const isFirst = this.#sent === undefined;
-    const hasIds = peers.versionOf(this.#receiver) >= SINCE_VERSION.ephemeralTransfers;
     const sent = (this.#sent ??= { id: this.#events.nextId() });
-    const call = { op: 'adopt', shipments, ...(hasIds && { id: sent.id }) } as const;
+    const call = { op: 'adopt', shipments, id: sent.id } as const;
     try {
       sent.lostCount ??= await this.#call<number>(call, bytesOf(shipments));
     } catch (error) {
@@ -153,7 +151,7 @@ export class Outgoing {
         const isRefused = isMoved(error) || (isFirst && isUnsent(error));
         // A receiver that stops gracefully sends its receipts before it disappears from the view.
         const isGone = !ownership.holders.includes(this.#receiver);
-        if (isRefused || isGone || !hasIds) this.#takeBack();
+        if (isRefused || isGone) this.#takeBack();
         this.#owesMessages = true;
         throw error;
       }
@@ -193,17 +191,14 @@ export class Outgoing {
 
   /** A repeat of these calls changes nothing. */
   *#keysAndGroups(): Generator<EphemeralCall> {
-    const { self, peers, repeats, local, ownership } = this.#parts;
-    const knows = (since: number): boolean => peers.versionOf(this.#receiver) >= since;
-    for (const keys of repeats.pushKeys())
-      if (knows(SINCE_VERSION.ephemeralHandover)) yield { op: 'adoptKeys', keys };
+    const { self, repeats, local, ownership } = this.#parts;
+    for (const keys of repeats.pushKeys()) yield { op: 'adoptKeys', keys };
     // A new owner fetches the groups from the other owners, but those may be new too.
     if (ownership.view.members.includes(self)) return;
     let after: string | undefined;
     do {
       const { groups, next } = local.groupsAfter(after);
-      if (groups.length > 0 && knows(SINCE_VERSION.ephemeralTransfers))
-        yield { op: 'adoptGroups', groups };
+      if (groups.length > 0) yield { op: 'adoptGroups', groups };
       after = next;
     } while (after !== undefined);
   }

@@ -27,7 +27,7 @@ export interface HandoverParts {
   readonly local: LocalQueues;
   readonly repeats: RepeatedWrites;
   readonly ownership: Ownership;
-  readonly peers: Pick<EphemeralPeers, 'at' | 'versionOf' | 'isConnected'>;
+  readonly peers: Pick<EphemeralPeers, 'at' | 'isConnected'>;
   readonly counters: EphemeralCounters;
   readonly clock: Clock;
   readonly scheduler: Scheduler;

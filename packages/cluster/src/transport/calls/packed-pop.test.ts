@@ -1,4 +1,4 @@
-// The claims of a pop travel as bytes only to members that can read them.
+// The claims of a pop travel as bytes.
 
 import { expect, test } from 'vitest';
 import { decodeResponse, encodeResponse } from './peer-calls.ts';
@@ -21,22 +21,19 @@ const claims = ['a', 'a', 'größe', 'größe', 'a'].map((queue, i) => ({
 }));
 const value = { kind: 'pop', group: 'g', claims, messageCount: 30 };
 
-test.each([
-  [2, false],
-  [3, true],
-])('in protocol version %i they are packed: %s', (version, isPacked) => {
-  const bytes = encodeResponse({ index: 7, value }, version);
-  expect(decodeValue(bytes).value.claims instanceof Uint8Array).toBe(isPacked);
-  expect(decodeResponse(bytes, version)).toEqual({ index: 7, value });
+test('they are packed', () => {
+  const bytes = encodeResponse({ index: 7, value });
+  expect(decodeValue(bytes).value.claims instanceof Uint8Array).toBe(true);
+  expect(decodeResponse(bytes)).toEqual({ index: 7, value });
 });
 
 test('claims with hand-outs keep them', () => {
   const handouts = { group: 1, attempts: Uint32Array.of(1, 2) };
   const mixed = { ...value, claims: [...claims, { ...claims[0], handouts }] };
-  expect(decodeResponse(encodeResponse({ index: 7, value: mixed }, 3), 3).value).toEqual(mixed);
+  expect(decodeResponse(encodeResponse({ index: 7, value: mixed })).value).toEqual(mixed);
 });
 
 test.each([{ jobs: [3, 5] }, { jobs: [3, 5], steps: [4, 2] }])('a claim keeps %o', (marks) => {
   const mixed = { ...value, claims: [...claims, { ...claims[0], ...marks }] };
-  expect(decodeResponse(encodeResponse({ index: 7, value: mixed }, 7), 7).value).toEqual(mixed);
+  expect(decodeResponse(encodeResponse({ index: 7, value: mixed })).value).toEqual(mixed);
 });

@@ -4,10 +4,9 @@
 import { CodecError } from '@queen-ts/base';
 import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import type { Command, ErrorCode, PopCommand, RequestId } from '@queen-ts/protocol';
-import { packPop, unpackPop, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { packPop, unpackPop } from '@queen-ts/protocol/internal';
 import type { MembershipChange, NodeId } from '@queen-ts/raft';
-import * as messagePack from './peer-values.ts';
-import * as protocol1 from '../../legacy/protocol-1/index.ts';
+import { decodeValue, encodeValue } from './peer-values.ts';
 import { PeerRequestError } from '../transport.ts';
 import type { PeerRequest, PeerRequestOptions, Transport } from '../transport.ts';
 
@@ -38,20 +37,17 @@ export const CALL = {
   DISK: 8,
   /** Carries an `EphemeralRequest`, which wraps every call for ephemeral queues. */
   EPHEMERAL: 9,
-  /** The state digest at a log index: {@link DigestCall}. From peer protocol 2 on. */
+  /** The state digest at a log index: {@link DigestCall}. */
   DIGEST: 10,
-  /** A monitoring query, which the server defines and responds to. From peer protocol 2 on. */
+  /** A monitoring query, which the server defines and responds to. */
   REPORT: 11,
-  /** Entries of the log by content: {@link HistoryCall}. The first release does not have it. */
+  /** Entries of the log by content: {@link HistoryCall}. */
   HISTORY: 15,
-  /** Lists or reads segments for a repair; the message store defines it. From peer protocol 4 on. */
+  /** Lists or reads segments for a repair; the message store defines it. */
   SEGMENTS: 17,
-  /** Warns of a request that will block each member for a while. It has no body. From peer protocol 6 on. */
+  /** Warns of a request that will block each member for a while. It has no body. */
   LONG_STEP: 18,
 } as const;
-
-/** The initial buffer size of a response: enough for a push of 150 messages, or an ack of 800. */
-const RESPONSE_SIZE_HINT = 4096;
 
 /** A write, prepared by the node that received it. */
 export interface SubmitCall {
@@ -72,7 +68,7 @@ export interface PayloadCall {
     readonly index: number;
     readonly from: number;
     readonly to: number;
-    /** The partition's number, from peer protocol 4 on. */
+    /** The partition's number. */
     readonly stream?: number | undefined;
   }[];
 }
@@ -113,12 +109,10 @@ export interface PeerResponse {
 export interface PeerCall {
   readonly kind: number;
   readonly body: object;
-  /** The approximate encoded size; it saves protocol 1 the copies of a growing buffer. */
-  readonly sizeHint?: number;
 }
 
-/** A call in the protocol version of one connection. */
-export type EncodedCall = Pick<PeerRequest, 'kind' | 'bytes' | 'version'>;
+/** A call as it is sent. */
+export type EncodedCall = Pick<PeerRequest, 'kind' | 'bytes'>;
 
 /** What a caller needs of the transport. */
 export type CallTransport = Pick<Transport, 'request' | 'requestVersion'>;
@@ -129,64 +123,50 @@ export async function callPeer(
   to: NodeId,
   { deadlineUs, signal, ...call }: PeerCall & PeerRequestOptions,
 ): Promise<PeerResponse> {
-  const request = encodeCall(call, versionFor(transport, to));
+  requireConnection(transport, to);
+  const request = encodeCall(call);
   const bytes = await transport.request(to, request, { deadlineUs, ...(signal && { signal }) });
-  return decodeResponse(bytes, request.version);
+  return decodeResponse(bytes);
 }
 
-/**
- * The version for encoding a call that is sent in this turn. Throws PeerRequestError when there is
- * no connection.
- */
-export function versionFor(transport: CallTransport, to: NodeId): number {
-  const version = transport.requestVersion(to);
-  if (version === undefined) throw new PeerRequestError(to, 'unreachable', 'notApplied');
-  return version;
+/** Throws PeerRequestError when there is no connection, before a call is encoded in vain. */
+export function requireConnection(transport: CallTransport, to: NodeId): void {
+  if (transport.requestVersion(to) === undefined)
+    throw new PeerRequestError(to, 'unreachable', 'notApplied');
 }
 
 /** Encodes a call. Throws CodecError. */
-export function encodeCall({ kind, body, sizeHint }: PeerCall, version: number): EncodedCall {
-  return { kind, version, bytes: encode(body, version, sizeHint) };
+export function encodeCall({ kind, body }: PeerCall): EncodedCall {
+  return { kind, bytes: encodeValue(body) };
 }
 
 /** Decodes the body of a call. Throws CodecError. The peer is authenticated, so its shape is trusted. */
-export function decodeCall<T>({ bytes, version }: EncodedCall): T {
-  const call = decode(bytes, version);
+export function decodeCall<T>({ bytes }: EncodedCall): T {
+  const call = decodeValue(bytes);
   if (!isRecord(call)) throw new CodecError('a call must be a record');
   return call as T;
 }
 
 /** Encodes a response. */
-export function encodeResponse({ index, value }: PeerResponse, version: number): Uint8Array {
-  const sent = version >= SINCE_VERSION.batchEntries ? packPop(value) : value;
-  return encode({ index, value: sent }, version, RESPONSE_SIZE_HINT);
+export function encodeResponse({ index, value }: PeerResponse): Uint8Array {
+  return encodeValue({ index, value: packPop(value) });
 }
 
 /** Encodes a BrokerError as a response, which the calling node throws. */
-export function encodeError(error: BrokerError, version: number): Uint8Array {
+export function encodeError(error: BrokerError): Uint8Array {
   const { code, message, details, retryAfterSeconds } = error;
   const wait = retryAfterSeconds === undefined ? undefined : { retryAfterSeconds };
-  return encode({ code, message, details, ...wait }, version);
+  return encodeValue({ code, message, details, ...wait });
 }
 
 /** Decodes a response. Throws the BrokerError that it carries, or CodecError. */
-export function decodeResponse(bytes: Uint8Array, version: number): PeerResponse {
-  const response = decode(bytes, version);
+export function decodeResponse(bytes: Uint8Array): PeerResponse {
+  const response = decodeValue(bytes);
   if (!isRecord(response)) throw new CodecError('a response must be a record');
   if ('code' in response) throw errorOf(response);
   const { index, value } = response;
   if (typeof index !== 'number') throw new CodecError('a response has no index');
   return { index, value: unpackPop(value) };
-}
-
-function encode(value: unknown, version: number, sizeHint?: number): Uint8Array {
-  return version === 1
-    ? protocol1.encodeValue(value, sizeHint)
-    : messagePack.encodeValue(value, version);
-}
-
-function decode(bytes: Uint8Array, version: number): unknown {
-  return version === 1 ? protocol1.decodeValue(bytes) : messagePack.decodeValue(bytes, version);
 }
 
 function errorOf(response: Readonly<Record<string, unknown>>): BrokerError {

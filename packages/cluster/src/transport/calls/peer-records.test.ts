@@ -7,7 +7,7 @@ import { parseLeaseAcks, prebuildPush } from '@queen-ts/protocol/internal';
 import { expect, test } from 'vitest';
 import { shareCall } from '../../member/shared-call.ts';
 import { TestMembers } from '../../testing/test-members.ts';
-import { PREDEFINED_RECORDS_4 } from './peer-records.ts';
+import { PREDEFINED_RECORDS } from './peer-records.ts';
 import { decodeValue } from './peer-values.ts';
 
 const jsonOf = (value) => new TextEncoder().encode(JSON.stringify(value));
@@ -27,7 +27,7 @@ test('a forwarded push, pop and ack use exactly the predefined records', async (
   const request = transport.request.bind(transport);
   transport.request = async (to, call, options) => {
     const response = await request(to, call, options);
-    sent.push([decodeValue(call.bytes, 4), decodeValue(response, 4), call.bytes]);
+    sent.push([decodeValue(call.bytes), decodeValue(response), call.bytes]);
     return response;
   };
   const ids = new UuidMinter(cluster.time, new SeededRng(1));
@@ -65,6 +65,6 @@ test('a forwarded push, pop and ack use exactly the predefined records', async (
   expect(forwarded).toHaveLength(6);
   expect(forwarded[3][2]).toBe(encodedCall);
   expect(new Set(recordsOf(forwarded))).toEqual(
-    new Set(PREDEFINED_RECORDS_4.map((names) => names.join(' '))),
+    new Set(PREDEFINED_RECORDS.map((names) => names.join(' '))),
   );
 });

@@ -1,4 +1,4 @@
-// The records that every member of peer protocol 2 knows by number: those of forwarded pushes, pops and acks.
+// The records that every member knows by number: those of forwarded pushes, pops and acks.
 // Defining them again in each message would cost more than the values of a small request (ADR 0025).
 
 const FIELDS = [
@@ -16,10 +16,6 @@ const FIELDS = [
   'entryIndex blockStart blockSize baseOffset first count',
   'kind group itemCount partitions leaseKinds leaseIds txnHashes txnUuids statuses errors',
   'kind errors leaseReleased deadLettered noops statuses',
-];
-
-/** Added by peer protocol 4: prebuilt pushes, and acks by lease. */
-const FIELDS_4 = [
   'kind itemCount queues body text itemColumns txnHashes groupColumns order idBase producerSub prebuilt',
   'start end flags frameBytes maxTimestamp usesAppendTime',
   'kind statuses offsets messageIds errors baseOffsets',
@@ -35,8 +31,3 @@ const FIELDS_4 = [
  * changes. An object with other fields is still sent, with a definition of its own.
  */
 export const PREDEFINED_RECORDS: readonly (readonly string[])[] = FIELDS.map((it) => it.split(' '));
-
-/** The same from peer protocol 4 on. */
-export const PREDEFINED_RECORDS_4: typeof PREDEFINED_RECORDS = [...FIELDS, ...FIELDS_4].map((it) =>
-  it.split(' '),
-);

@@ -1,12 +1,11 @@
-// The values of peer calls from peer protocol 2 on: MessagePack, written by msgpackr. Values describe
+// The values of peer calls: MessagePack, written by msgpackr. Values describe
 // themselves, so new fields and command kinds need no change here. What msgpackr would alter or copy
 // travels as an extension type. Format: docs/internals/format/peer-protocol.md.
 
 import { CodecError, Slab } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { addExtension, Packr } from 'msgpackr/pack';
 import { Buffer } from 'node:buffer';
-import { PREDEFINED_RECORDS, PREDEFINED_RECORDS_4 } from './peer-records.ts';
+import { PREDEFINED_RECORDS } from './peer-records.ts';
 
 /** Maximum nesting of a value; also what stops a cyclic one. */
 const DEPTH_MAX = 64;
@@ -49,10 +48,18 @@ addExtension({ type: 0x54, Class: Entries, write: dataOf, read: Object.fromEntri
 /** The number of msgpackr record ids that fit in one byte. */
 const RECORD_IDS = 64;
 
-const PACKR_2 = packerWith(PREDEFINED_RECORDS);
-const PACKR_4 = packerWith(PREDEFINED_RECORDS_4);
+/** Objects are records, which leaves MessagePack maps to `Map`. */
+const PACKER = new Packr({
+  useRecords: true,
+  // With `isShared`, a message that defines one of these ids again affects no later message.
+  structures: PREDEFINED_RECORDS.map((names) => Object.assign([...names], { isShared: true })),
+  maxSharedStructures: PREDEFINED_RECORDS.length,
+  maxOwnStructures: RECORD_IDS - PREDEFINED_RECORDS.length,
+  mapsAsObjects: false,
+  useToJSON: false,
+});
 
-const PREDEFINED_NAMES = new Set(PREDEFINED_RECORDS_4.flat());
+const PREDEFINED_NAMES = new Set(PREDEFINED_RECORDS.flat());
 
 /** An upper bound on the packed size of what was visited so far. */
 interface SizeBound {
@@ -63,47 +70,29 @@ interface SizeBound {
  * Encodes null, undefined, booleans, numbers, strings, `Uint8Array`, `Uint32Array`, `Float64Array`, and
  * arrays, maps and objects of those. Typed arrays are copied once; -0 becomes 0. Throws CodecError.
  */
-export function encodeValue(value: unknown, version = 2): Uint8Array {
-  const packer = packerOf(version);
+export function encodeValue(value: unknown): Uint8Array {
   const size: SizeBound = { bytes: 0 };
   const packable = toPackable(value, size, 0);
-  if (size.bytes <= SHARED_BYTES_MAX) return bytesOf(packer.pack(packable));
+  if (size.bytes <= SHARED_BYTES_MAX) return bytesOf(PACKER.pack(packable));
   // msgpackr leaves the last few bytes of a buffer unused.
-  packer.useBuffer(Buffer.allocUnsafeSlow(size.bytes + 2 * HEADER_BYTES_MAX));
+  PACKER.useBuffer(Buffer.allocUnsafeSlow(size.bytes + 2 * HEADER_BYTES_MAX));
   try {
-    return bytesOf(packer.pack(packable));
+    return bytesOf(PACKER.pack(packable));
   } finally {
-    packer.useBuffer(Buffer.allocUnsafeSlow(SHARED_BUFFER_BYTES));
+    PACKER.useBuffer(Buffer.allocUnsafeSlow(SHARED_BUFFER_BYTES));
   }
 }
 
 /** Decodes one value. Byte arrays are views of `bytes`. Throws CodecError. */
-export function decodeValue(bytes: Uint8Array, version = 2): unknown {
+export function decodeValue(bytes: Uint8Array): unknown {
   try {
     // A view of its own: msgpackr adds a property to its input.
-    return packerOf(version).unpack(bytesOf(bytes));
+    return PACKER.unpack(bytesOf(bytes));
   } catch (error) {
     if (error instanceof CodecError) throw error;
     // Not msgpackr's message, which may quote payloads.
     throw new CodecError(`${bytes.length} bytes are not one MessagePack value`);
   }
-}
-
-/** Objects are records, which leaves MessagePack maps to `Map`. */
-function packerWith(records: typeof PREDEFINED_RECORDS): Packr {
-  return new Packr({
-    useRecords: true,
-    // With `isShared`, a message that defines one of these ids again affects no later message.
-    structures: records.map((names) => Object.assign([...names], { isShared: true })),
-    maxSharedStructures: records.length,
-    maxOwnStructures: RECORD_IDS - records.length,
-    mapsAsObjects: false,
-    useToJSON: false,
-  });
-}
-
-function packerOf(version: number): Packr {
-  return version >= SINCE_VERSION.prebuiltPushes ? PACKR_4 : PACKR_2;
 }
 
 /** A copy of the value's structure in which everything is of a type that msgpackr keeps intact. */

@@ -119,7 +119,11 @@ describe('a handshake', () => {
     const dialer = dialerOf(partsOf(1));
     const hello = dialer.begin().subarray(FRAME_HEADER_SIZE);
     const { address: _, ...from } = parts.self;
-    const challenge = encodeChallenge({ version: 1, from, nonce: new Uint8Array(32) });
+    const challenge = encodeChallenge({
+      version: ALL_VERSIONS.max,
+      from,
+      nonce: new Uint8Array(32),
+    });
     expect(dialer.step(FRAME_KIND.challenge, challenge)).toMatchObject({ kind: 'send' });
     const ready = proofOf('acceptor', { token: 'secret', hello, challenge });
     expect(dialer.step(FRAME_KIND.ready, ready)).toEqual({ kind: 'refused', reason });
@@ -144,6 +148,7 @@ describe('a handshake', () => {
   it('is refused when the cluster version is raised while it runs', () => {
     const [one, two] = [partsOf(1), partsOf(2)];
     one.self.versions = { min: 1, max: 1 };
+    two.self.versions = { min: 1, max: 2 };
     const [dialer, acceptor] = [dialerOf(one), acceptorOf(two)];
     const proof = frameOf(give(dialer, frameOf(give(acceptor, dialer.begin()))));
     two.self.versions = { min: 2, max: 2 };

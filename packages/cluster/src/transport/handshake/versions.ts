@@ -1,7 +1,7 @@
 // The versions that a node offers in a handshake. The peer protocol version and the cluster version are
 // one number, so the handshake is also how a member reports which cluster version it supports.
 
-import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 
 /** An inclusive range of versions. */
 export interface VersionRange {
@@ -12,7 +12,7 @@ export interface VersionRange {
 }
 
 /** All versions that this build speaks. */
-export const ALL_VERSIONS: VersionRange = { min: 1, max: CLUSTER_VERSION_MAX };
+export const ALL_VERSIONS: VersionRange = { min: CLUSTER_VERSION_MIN, max: CLUSTER_VERSION_MAX };
 
 /** The highest version in both ranges; undefined if there is none. */
 export function commonVersion(a: VersionRange, b: VersionRange): number | undefined {

@@ -8,6 +8,7 @@ import { toNodeId } from '@queen-ts/raft';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodeFrame, FRAME_HEADER_SIZE, FRAME_KIND } from '../frames/frame.ts';
 import { DialerHandshake } from '../handshake/handshake.ts';
+import { ALL_VERSIONS } from '../handshake/versions.ts';
 import { randomBytesOf } from '../testing/random-bytes.ts';
 import { eventually, TcpNode, TcpNodes } from '../testing/tcp-nodes.ts';
 import type { TcpNodeOptions } from '../testing/tcp-nodes.ts';
@@ -51,7 +52,7 @@ async function introduce(node: TcpNode, options: { readonly isDialBack: boolean 
     session: CLUSTER,
     clusterId: undefined,
     address: '',
-    versions: { min: 1, max: 2 },
+    versions: ALL_VERSIONS,
   };
   const randomBytes = randomBytesOf(new SeededRng(2));
   const dialer = new DialerHandshake(

@@ -2,7 +2,6 @@
 // a cluster clock that is behind forward. Only an operator sets one back (ADR 0048).
 
 import type { Scheduler } from '@queen-ts/cluster';
-import { clusterVersionOf } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { isUnavailable } from '../../monitoring/monitor.ts';
 import { agreedDateUs, CLOCK_TOLERANCE_US } from './member-clocks.ts';
@@ -81,14 +80,12 @@ export class ClockWatch {
   }
 
   async #catchUp(): Promise<void> {
-    const { admin, broker, clock, log } = this.#edge;
+    const { broker, clock, log } = this.#edge;
     const dateUs = await agreedDateUs(this.#edge);
     if (dateUs === undefined) return;
     const behindUs = dateUs - clock.wallUs() - broker.status().clockOffsetUs;
     const command = { kind: 'setClock', dateUs, mayGoBack: false } as const;
-    if (behindUs <= CLOCK_TOLERANCE_US || clusterVersionOf(command) > admin.view().clusterVersion) {
-      return;
-    }
+    if (behindUs <= CLOCK_TOLERANCE_US) return;
     const deadlineUs = clock.monotonicUs() + SET_CLOCK_TIMEOUT_MS * 1000;
     const outcome = await broker.submit(command, { deadlineUs });
     if (outcome.kind !== 'setClock' || outcome.afterUs === outcome.beforeUs) return;

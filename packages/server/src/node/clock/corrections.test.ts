@@ -13,8 +13,8 @@ const HOUR_US = 3600 * SECOND_US;
 const DAY_US = 24 * HOUR_US;
 const IDS = [1, 2, 3];
 
-async function startCluster(holds = {}) {
-  const cluster = await TestMembers.start(holds);
+async function startCluster() {
+  const cluster = await TestMembers.start();
   const lines: string[] = [];
   const sink = { write: (line) => void lines.push(JSON.parse(line).msg) };
   const log = createLog({ logLevel: 'info', logJson: true, nodeId: 1 }, sink);
@@ -148,16 +148,6 @@ test("the leader's clock alone moves nothing, and clocks that disagree refuse a 
   await it.pass(3);
   expect(await it.ask('POST', '/system/clock/reset')).toMatchObject({ code: 'clocks_disagree' });
   expect(it.cluster.leader.broker.calendar.steps).toEqual([]);
-});
-
-test('below cluster version 3 the difference is reported, and nothing is written', async () => {
-  const it = await startCluster({ 3: 2 });
-  it.setWall(2 * HOUR_US);
-  await it.pass(3);
-  expect(it.lines.join()).toContain('clock is behind');
-  expect(await it.ask('POST', '/system/clock/reset')).toMatchObject({ code: 'cluster_version' });
-  expect(it.cluster.leader.broker.calendar.steps).toEqual([]);
-  expect(it.cluster.failures).toEqual([]);
 });
 
 test.each(Array.from({ length: caseCount(12) }, (_, seed) => seed + 1))(

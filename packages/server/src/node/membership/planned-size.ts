@@ -2,7 +2,6 @@
 
 import type { ClusterAdmin, NodeId, NodeView } from '@queen-ts/cluster';
 import { BrokerError } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 
 /** The KV row of the default tenant that holds it. */
 export const SIZE_ROW = { ns: 'queen-cluster', key: 'size' } as const;
@@ -16,7 +15,6 @@ export async function plannedSize(
   leader: NodeView,
   deadlineUs: number,
 ): Promise<number | undefined> {
-  if (leader.clusterVersion < SINCE_VERSION.kv) return undefined;
   const outcome = await admin
     .readKvAt(leader.nodeId as NodeId, [{ op: 'get', ...SIZE_ROW }], deadlineUs)
     .catch((error: unknown) => {

@@ -8,7 +8,6 @@ import type { Mirror } from '@queen-ts/cluster/internal';
 import type { Message } from '@queen-ts/raft';
 import type { DataDirectory } from '@queen-ts/storage';
 import type { MirrorFile } from '@queen-ts/storage/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Logger } from 'pino';
 import type { SourceSettings } from '../../config/link-settings.ts';
 import type { Edge } from '../../edge.ts';
@@ -133,8 +132,7 @@ export class Standby implements StandbyNode {
     voters = [],
   }: LinkQuery): Promise<Omit<LinkReport, 'status'>> {
     const { local, directory } = this.#parts;
-    const mayRecord = local.replica.settings.clusterVersion >= SINCE_VERSION.generations;
-    if (isSourceGone === true && mayRecord) this.#save({ fencesSource: true });
+    if (isSourceGone === true) this.#save({ fencesSource: true });
     if (step !== undefined && local.isMirror === true) await this.#stopCopying();
     if (step === 'found' && local.isMirror === true) {
       const end = this.#mirror.found(new Map(voters.map(([id, disk]) => [id as NodeId, disk])));

@@ -3,14 +3,15 @@
 
 import { SeededRng } from '@queen-ts/base';
 import { TestMembers } from '@queen-ts/cluster/testing';
-import { expect, it } from 'vitest';
+import { Engine } from '@queen-ts/engine';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { IncrementEncoder } from '../../node/increment.ts';
 import { ChainInput } from './chain-input.ts';
 
 const HOUR_US = 3_600_000_000;
 
-async function startChain(holds = {}) {
-  const cluster = await TestMembers.start(holds);
+async function startChain() {
+  const cluster = await TestMembers.start();
   const { time } = cluster;
   const [writes, fulls, increments] = [[], [], []];
   const nowMs = () => time.wallUs() / 1000;
@@ -168,14 +169,21 @@ it('holds again from the reset of a clock that was ahead', async () => {
   await check({ fromMs });
 });
 
-it('includes no later write of cluster version 4, and is exact after the upgrade', async () => {
-  const { cluster, nowMs, write, follow, check } = await startChain({ 1: 4, 2: 4, 3: 4 });
-  await cluster.restart(idOf(cluster.leader), 4);
+it('includes no later write among entries without a date, and is exact after the upgrade', async () => {
+  // Entries below cluster version 5 have none.
+  const openCycle = Reflect.get(Engine.prototype, 'openCycle');
+  const undated = vi.spyOn(Engine.prototype, 'openCycle').mockImplementation(function (cycle) {
+    openCycle.call(this, { ...cycle, dateUs: undefined });
+  });
+  onTestFinished(() => undated.mockRestore());
+  const { cluster, nowMs, write, follow, check } = await startChain();
+  await cluster.restart(idOf(cluster.leader));
   const id = idOf(cluster.followers[0]);
   await write(id);
-  await cluster.restart(id, 4);
+  await cluster.restart(id);
   await follow(id);
   const fromMs = nowMs();
+  undated.mockRestore();
   await cluster.restartTogether([1, 2, 3]);
   await write(id);
   await check({ missingMs: 500 });

@@ -16,8 +16,8 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));
 
-async function run(name, use, env = {}) {
-  await using broker = await startBroker({ dir: join(folder, name), port: 0, env });
+async function run(name, use) {
+  await using broker = await startBroker({ dir: join(folder, name), port: 0 });
   const ask = async (method, path, body?) => {
     const init = { method, body: JSON.stringify(body) };
     return (await fetch(`${broker.url}/api/v1${path}`, init)).json();
@@ -30,35 +30,32 @@ async function run(name, use, env = {}) {
 const restore = (name) =>
   restoreBackup({ file: join(folder, 'backup'), dir: join(folder, name) }, SETTINGS);
 
-test.each([1, 3])(
-  'tokens and versions rise through restores of one backup and a recovery of data of version %i',
-  async (version) => {
-    const numbers = [];
-    const takeTurns = async ({ ask }) => {
-      for (let turn = 0; turn < 3; turn += 1) {
-        const { results } = await ask('POST', '/locks', [
-          { op: 'acquire', name: 'l', ttlSeconds: 60 },
-        ]);
-        const [{ token }] = results;
-        await ask('POST', '/locks', [{ op: 'release', name: 'l', token }]);
-        numbers.push(token, (await ask('PUT', '/kv/n/k', { value: 1, forever: true })).version);
-      }
-    };
-    await run('source', ({ backUp }) => backUp(), { QUEEN_RAFT_MAX_CLUSTER_VERSION: version });
-    await cp(join(folder, 'source'), join(folder, 'copy'), { recursive: true });
-    await run('source', takeTurns);
-    for (const name of ['first', 'second']) {
-      await restore(name);
-      await run(name, takeTurns);
+test('tokens and versions rise through restores of one backup and a recovery', async () => {
+  const numbers = [];
+  const takeTurns = async ({ ask }) => {
+    for (let turn = 0; turn < 3; turn += 1) {
+      const { results } = await ask('POST', '/locks', [
+        { op: 'acquire', name: 'l', ttlSeconds: 60 },
+      ]);
+      const [{ token }] = results;
+      await ask('POST', '/locks', [{ op: 'release', name: 'l', token }]);
+      numbers.push(token, (await ask('PUT', '/kv/n/k', { value: 1, forever: true })).version);
     }
-    await recoverMember({ dir: join(folder, 'copy'), isConfirmed: true }, SETTINGS);
-    await run('copy', takeTurns);
-    await run('copy', takeTurns);
-    expect(numbers.slice(0, 2)).toEqual([1, 2]);
-    expect(numbers).toEqual([...new Set(numbers)].toSorted((a, b) => a - b));
-    expect(numbers.every(Number.isSafeInteger)).toBe(true);
-  },
-);
+  };
+  await run('source', ({ backUp }) => backUp());
+  await cp(join(folder, 'source'), join(folder, 'copy'), { recursive: true });
+  await run('source', takeTurns);
+  for (const name of ['first', 'second']) {
+    await restore(name);
+    await run(name, takeTurns);
+  }
+  await recoverMember({ dir: join(folder, 'copy'), isConfirmed: true }, SETTINGS);
+  await run('copy', takeTurns);
+  await run('copy', takeTurns);
+  expect(numbers.slice(0, 2)).toEqual([1, 2]);
+  expect(numbers).toEqual([...new Set(numbers)].toSorted((a, b) => a - b));
+  expect(numbers.every(Number.isSafeInteger)).toBe(true);
+});
 
 test('a receipt of the lost history does not settle the message that now has its offset', async () => {
   const deliver = async (ask, payload) => {
