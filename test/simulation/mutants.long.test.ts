@@ -47,7 +47,6 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'keep-deposed-state': [149, 'I9 replicas are identical'],
   'keep-old-assignments': [20260, 'gets the assignment'],
   'lane-end-uncommitted': [337, 'lanes hold every message of their topic'],
-  'lane-keeps-no-blocks': [20264, 'lanes hold every message of their topic'],
   'lane-start-lost-in-checkpoint': [167, 'nodes stop for a reason'],
   'lease-ack-ignores-exception': [124, 'acks by lease count committed completions'],
   'lease-omits-last-row': [20288, 'I14 answers match what was committed'],
@@ -60,7 +59,6 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'parent-ignores-failure': [263, 'goes on before its child'],
   'parent-not-held': [263, 'waits for its children is delivered'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
-  'purge-too-much': [221, 'nodes stop for a reason'],
   'reload-newer-state': [20296, 'I1 nothing acknowledged is lost'],
   'repair-fills-zeros': [20271, 'I1 nothing acknowledged is lost'],
   'repair-ignores-gaps': [11, 'I1 nothing acknowledged is lost'],
@@ -88,7 +86,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
 it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
   const [first, text] = FINDINGS[mutant.name]!;
   const seeds = ciSeeds(
-    mutant.profile === 'legacy' ||
+    mutant.profile === 'conversion' ||
       mutant.profile === 'sites' ||
       mutant.profile === 'ephemeral' ||
       mutant.profile === 'neighbours'

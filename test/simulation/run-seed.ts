@@ -8,7 +8,6 @@ import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
 import { Drain } from './clients/drain.ts';
 import { EntityClients } from './clients/entity-clients.ts';
-import { JobRowClients } from './clients/job-row-clients.ts';
 import { KafkaClients } from './clients/kafka/kafka-clients.ts';
 import { KvClients } from './clients/kv-clients.ts';
 import { LaneClient } from './clients/lane-client.ts';
@@ -124,7 +123,6 @@ class Run {
   readonly #entities: EntityClients | undefined;
   readonly #mixed: MixedClients | undefined;
   readonly #neighbours: NeighbourClients | undefined;
-  readonly #jobRows: JobRowClients | undefined;
   readonly #kafka: KafkaClients | undefined;
   readonly #kv: KvClients | undefined;
   readonly #stream: StreamRunners | undefined;
@@ -135,7 +133,7 @@ class Run {
     this.#values = values;
     this.#world = world;
     this.#cluster = cluster;
-    const { features, neighbours, upgrade } = world.profile;
+    const { features, neighbours } = world.profile;
     const { clients, readers } = world.profile.workload;
     for (let number = 0; number < clients + readers; number += 1) {
       const role = number < clients ? 'any' : 'reader';
@@ -150,7 +148,6 @@ class Run {
     this.#entities = features.entities ? new EntityClients(cluster, this) : undefined;
     this.#mixed = features.mixed ? new MixedClients(cluster) : undefined;
     this.#neighbours = neighbours && new NeighbourClients(cluster, neighbours);
-    this.#jobRows = upgrade && new JobRowClients(cluster);
     this.#topics = features.topics ? new LaneClient(cluster, this) : undefined;
     this.#kafka = features.kafka ? new KafkaClients(cluster, this) : undefined;
     this.#kv = features.kv ? new KvClients(cluster) : undefined;
@@ -181,7 +178,6 @@ class Run {
       this.#entities,
       this.#mixed,
       this.#neighbours,
-      this.#jobRows,
     ];
   }
 
@@ -222,7 +218,7 @@ class Run {
 
   /** Every client finishes its work. */
   async #settle(): Promise<void> {
-    for (const scripts of [this.#mixed, this.#neighbours, this.#jobRows]) {
+    for (const scripts of [this.#mixed, this.#neighbours]) {
       if (scripts === undefined) continue;
       await this.#until(
         () => scripts.goal,

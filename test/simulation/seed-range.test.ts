@@ -2,15 +2,15 @@
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { Engine } from '@queen-ts/engine';
-import { CLUSTER_VERSION_MAX, QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
-import { commandKinds, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
+import { commandKinds } from '@queen-ts/protocol/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { MIXED_EVENTS } from './mixed/scene.ts';
 import { replaceMethod } from './mutants/mutant.ts';
 import { runSeeds } from './runner/run-seeds.ts';
 import {
+  CONVERSION_SEED,
   GROUP_MOVES_SEED,
-  LEGACY_SEED,
   RANGES,
   seedRange,
   SHORT_SEEDS,
@@ -83,25 +83,18 @@ it(
   },
 );
 
-it('clusters that are held at version 3 violate nothing, and use only the archive', async () => {
-  const total = await runSeeds([LEGACY_SEED, ...range(RANGES.legacy)], 'legacy');
-  expect(total('archivePurged')).toBeGreaterThan(0);
-  expect(total('snapshotInstalled')).toBeGreaterThan(0);
-  expect(total('readFromSegment') + total('prefixDropped')).toBe(0);
+it('clusters convert their records to segments under faults', async () => {
+  const total = await runSeeds([CONVERSION_SEED, ...range(RANGES.conversion)], 'conversion');
+  const expected = ['storeStartedLate', 'snapshotInstalled', 'readFromSegment', 'prefixDropped'];
+  expect(expected.filter((name) => total(name) === 0)).toEqual([]);
 });
 
-it.for([
-  ['the last release', CLUSTER_VERSION_MAX - 1, ['jobCompleted']],
-  ['the last release without jobs', SINCE_VERSION.jobs - 1, ['jobsAdopted']],
-] as const)(
-  'clusters are upgraded from %s under faults @slow',
+it(
+  'clusters are upgraded from the last release under faults @slow',
   { timeout: 3_600_000 },
-  async ([, from, events]) => {
-    const seeds = [...UPGRADE_SEEDS, ...range(RANGES.upgrade)].filter(
-      (seed) => PROFILES.upgrade(seed).upgrade!.from === from,
-    );
-    const total = await runSeeds(seeds, 'upgrade');
-    const expected = ['upgradedUnderFaults', 'matchCopied', ...events];
+  async () => {
+    const total = await runSeeds([...UPGRADE_SEEDS, ...range(RANGES.upgrade)], 'upgrade');
+    const expected = ['upgradedUnderFaults', 'matchCopied', 'jobCompleted'];
     expect(expected.filter((name) => total(name) === 0)).toEqual([]);
   },
 );

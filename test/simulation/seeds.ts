@@ -11,8 +11,8 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 /** A long run that favours seeks, repairs and positions, which other seeds seldom have. */
 export const GROUP_MOVES_SEED = 407;
 
-/** The one short run of the profile `legacy`. */
-export const LEGACY_SEED = 221;
+/** The one short run of the profile `conversion`. */
+export const CONVERSION_SEED = 221;
 
 /** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
 export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53];
@@ -20,16 +20,16 @@ export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53];
 /** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. */
 export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 30, 31, 37, 43, 45, 51];
 
-/** Runs of the profile `upgrade`: two from the last release, and two from the last one without jobs. */
+/** Runs of the profile `upgrade`. */
 export const UPGRADE_SEEDS = [1, 2, 6, 9];
 
-/** Runs of the profile `ephemeral`. Seed 4 has members of two versions. */
+/** Runs of the profile `ephemeral`. */
 export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
 
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = {
   current: 500,
-  legacy: 50,
+  conversion: 50,
   sites: 100,
   neighbours: 60,
   upgrade: 100,
@@ -45,7 +45,7 @@ export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number
 export function ciSeeds(profile: keyof typeof RANGES): number[] {
   const short = {
     current: SHORT_SEEDS,
-    legacy: [LEGACY_SEED],
+    conversion: [CONVERSION_SEED],
     sites: SITE_SEEDS,
     neighbours: NEIGHBOUR_SEEDS,
     upgrade: UPGRADE_SEEDS,

@@ -8,7 +8,6 @@ import { laneBounds, readLane, topicOf } from '@queen-ts/engine/internal';
 import type { LaneRead } from '@queen-ts/engine/internal';
 import { recordsOf } from '@queen-ts/engine/testing';
 import type { CommandOf } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { Dice } from '../world/dice.ts';
 import { pushOperation } from './operations.ts';
@@ -63,7 +62,6 @@ export class LaneClient {
       ? OWN_TOPIC
       : dice.pick([OWN_TOPIC, OWN_TOPIC, shared, shared, 'scratch']);
     const view = observer.committed.engine.view(0);
-    if (compacts && view.state.clusterVersion < SINCE_VERSION.topicCleanup) return this.start();
     const topic = topicOf(view, queue);
     if (topic === undefined) return this.#configure(queue, 0);
     const lane = dice.below(topic.partitions);

@@ -34,10 +34,6 @@ export class ScriptRunner implements Host {
     return this.#cluster.observer.committed.engine.identity!.hashKey;
   }
 
-  clusterVersion(): number {
-    return this.#cluster.observer.committed.engine.clusterVersion;
-  }
-
   nowUs(): number {
     const { profile, time } = this.#cluster.world;
     return EPOCH_US + (profile.lateUs ?? 0) + time.nowUs;

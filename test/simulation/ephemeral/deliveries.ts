@@ -3,18 +3,12 @@
 
 import { decodeUtf8 } from '@queen-ts/base';
 import type { EphemeralLoss, EphemeralQueues } from '@queen-ts/cluster';
-import type { EphemeralRequest } from '@queen-ts/cluster/testing';
 import type { World } from '../world/world.ts';
 import type { EphemeralSettings } from './settings.ts';
 
 const NO_LOSS = 'a graceful stop loses no ephemeral message';
 const NO_REPEAT = 'a graceful stop repeats no ephemeral message';
 const IN_ORDER = 'a graceful stop reorders no ephemeral message';
-const OLD_WIRE = 'an old member gets only calls that it knows';
-
-/** The handover's calls in peer protocol 6, with their fields. */
-const OLD_CALLS = new Set(['adopt shipments', 'adoptKeys keys', 'hasMoved', 'leave']);
-const OTHER_CALLS = new Set(['push', 'pop', 'ack', 'join', 'groups', 'watch', 'release', 'view']);
 
 /** The group `acking` acks each batch. The pops of `final` settle their messages at once. */
 export const GROUPS = ['acking', 'final'] as const;
@@ -49,12 +43,12 @@ export class Deliveries {
   /** The highest acknowledged number of each partition. */
   readonly #pushed = new Map<string, number>();
   readonly #progress = new Map<string, Progress>();
-  /** The partitions for which only the absence of loss is promised. */
-  readonly #atLeastOnce: Set<string>;
+  /** Whether only the absence of loss is promised. */
+  readonly #isAtLeastOnce: boolean;
 
   constructor(world: World, { hasLongStalls }: EphemeralSettings) {
     this.#world = world;
-    this.#atLeastOnce = new Set(hasLongStalls ? PARTITIONS : []);
+    this.#isAtLeastOnce = hasLongStalls;
   }
 
   get acknowledgedCount(): number {
@@ -97,17 +91,6 @@ export class Deliveries {
     this.#progressOf(group, partition).settled.add(payload.number);
   }
 
-  /** A transfer without an id has failed, so both members may have its messages. */
-  mayBeCopied(shipments: readonly { readonly partition: string }[]): void {
-    for (const { partition } of shipments) this.#atLeastOnce.add(partition);
-  }
-
-  sentToOldMember(call: EphemeralRequest['call']): void {
-    if (OTHER_CALLS.has(call.op)) return;
-    const shape = [call.op, ...Object.keys(call).filter((key) => key !== 'op')].join(' ');
-    this.#check(OLD_WIRE, OLD_CALLS.has(shape), () => `the call "${shape}"`);
-  }
-
   /** A member has dropped messages. The leader's reports have no count, and are only a suspicion. */
   reported({ member, messageCount }: EphemeralLoss): void {
     if (messageCount === undefined) return;
@@ -126,7 +109,7 @@ export class Deliveries {
     const progress = this.#progressOf(group, partition);
     const { highest, handedOut, settled } = progress;
     const what = `node ${id} hands ${partition}#${number} to the group ${group}`;
-    if (!this.#atLeastOnce.has(partition)) {
+    if (!this.#isAtLeastOnce) {
       this.#check(NO_REPEAT, !settled.has(number), () => `${what}, which has settled it`);
       const isInOrder = number > highest || handedOut.has(number);
       this.#check(IN_ORDER, isInOrder, () => `${what} after #${highest}`);

@@ -17,13 +17,11 @@ const EXPECTED = [
   'responseLost',
   'requestDelayed',
   'transferSent',
-  'transferWithoutId',
   'transferUnconfirmed',
   'pushRepeated',
   'a graceful stop loses no ephemeral message',
   'a graceful stop repeats no ephemeral message',
   'a graceful stop reorders no ephemeral message',
-  'an old member gets only calls that it knows',
 ];
 
 it(

@@ -8,7 +8,6 @@ import { Deliveries } from './deliveries.ts';
 import { FaultyNetwork } from './network.ts';
 import { MemberProcess } from './process.ts';
 import type { Machine } from './process.ts';
-import { OLD_VERSION } from './settings.ts';
 import type { EphemeralSettings } from './settings.ts';
 
 const FAULT_STREAM = 93;
@@ -38,18 +37,10 @@ export class Members {
     this.world = world;
     this.settings = settings;
     this.deliveries = new Deliveries(world, settings);
-    this.network = new FaultyNetwork(world, settings, this.deliveries);
+    this.network = new FaultyNetwork(world, settings);
     this.ids = Array.from({ length: settings.nodes }, (_, i) => (i + 1) as NodeId);
     this.#dice = world.dice(FAULT_STREAM);
-    this.#machines = this.ids.map((id) => {
-      const raise = (version: number): Promise<void> => {
-        dataVersion.current = version;
-        return Promise.resolve();
-      };
-      const dataVersion = { current: 1, raise };
-      const hold = settings.oldIds.includes(id) ? OLD_VERSION : undefined;
-      return { id, disk: emptyDisk(100 + id), dataVersion, hold };
-    });
+    this.#machines = this.ids.map((id) => ({ id, disk: emptyDisk(100 + id) }));
   }
 
   /** Whether every member serves, and knows that all of them are owners. */
@@ -104,7 +95,6 @@ export class Members {
     await process.stop(this.#dice.pick([0, 1000, 200_000]));
     await this.pause(this.#dice.between(this.settings.latencyUs, this.settings.downUs));
     machine.disk = afterCrash(machine.disk);
-    if (this.#dice.chance(0.3)) machine.hold = undefined;
     await this.#start(machine);
   }
 

@@ -10,9 +10,7 @@ import type { NodeId } from '@queen-ts/raft';
 import { NodeClock } from '../nodes/node-clock.ts';
 import type { Dice } from '../world/dice.ts';
 import type { World } from '../world/world.ts';
-import type { Deliveries } from './deliveries.ts';
 import type { MemberProcess } from './process.ts';
-import { OLD_VERSION } from './settings.ts';
 import type { EphemeralSettings } from './settings.ts';
 
 const NETWORK_STREAM = 91;
@@ -31,14 +29,12 @@ export class FaultyNetwork {
   readonly links: MemoryNetwork;
   readonly #world: World;
   readonly #settings: EphemeralSettings;
-  readonly #deliveries: Deliveries;
   readonly #dice: Dice;
 
-  constructor(world: World, settings: EphemeralSettings, deliveries: Deliveries) {
+  constructor(world: World, settings: EphemeralSettings) {
     const { time } = world;
     this.#world = world;
     this.#settings = settings;
-    this.#deliveries = deliveries;
     this.#dice = world.dice(NETWORK_STREAM);
     this.clock = new NodeClock({ time, driftPpm: 0, skewUs: 0 });
     const after = (delayUs: number, task: () => void): (() => void) => {
@@ -100,7 +96,6 @@ export class FaultyNetwork {
   ): Promise<Uint8Array> {
     const world = this.#world;
     const { view, call } = decodeCall<EphemeralRequest>(encoded);
-    const isOld = encoded.version <= OLD_VERSION;
     const isRoutine = ROUTINE_CALLS.has(call.op);
     const note = (what: string): void => {
       if (isRoutine) return;
@@ -108,8 +103,7 @@ export class FaultyNetwork {
       const list = `view ${view.term}.${view.version} [${view.members.join()}] leaving [${view.leaving?.join() ?? ''}]`;
       world.trace.add(() => `${from}->${to} ${call.op} ${names} ${what}, ${list}`);
     };
-    if (call.op === 'adopt') world.count(isOld ? 'transferWithoutId' : 'transferSent');
-    if (isOld) this.#deliveries.sentToOldMember(call);
+    if (call.op === 'adopt') world.count('transferSent');
     note('sent');
     try {
       const chance = this.#settings.callFaultChance * (isRoutine ? 1 : HANDOVER_FAULT_FACTOR);
@@ -119,10 +113,7 @@ export class FaultyNetwork {
       return response;
     } catch (error) {
       note('failed');
-      if (call.op === 'adopt') {
-        world.count('transferUnconfirmed');
-        if (isOld) this.#deliveries.mayBeCopied(call.shipments);
-      }
+      if (call.op === 'adopt') world.count('transferUnconfirmed');
       throw error;
     }
   }

@@ -18,10 +18,7 @@ const LIMITS: EphemeralLimits = { ...EPHEMERAL_LIMITS_DEFAULT, leaseSeconds: 2, 
 /** What outlasts a process. */
 export interface Machine {
   readonly id: NodeId;
-  readonly dataVersion: { current: number; raise: (version: number) => Promise<void> };
   disk: TestDisk;
-  /** The cluster version that the next process is held at. */
-  hold: number | undefined;
 }
 
 /** What all processes of a run share. */
@@ -79,7 +76,7 @@ export class MemberProcess implements Scheduler {
   }
 
   /** Resolves when the member serves. */
-  async start({ disk, dataVersion, hold }: Machine, stream: number): Promise<void> {
+  async start({ disk }: Machine, stream: number): Promise<void> {
     const { world, network, deliveries, ids } = this.#parts;
     const fail = (error: unknown): void => world.violate(NOTHING_ESCAPES, textOf(error));
     const places = new Map(ids.map((id) => [id, { raft: `n${id}:7400`, http: `n${id}:6632` }]));
@@ -88,8 +85,6 @@ export class MemberProcess implements Scheduler {
       nodeId: this.id,
       ...diskOptions(disk, fail),
       snapshots: new MemorySnapshotStore(disk.log, disk.checkpoints),
-      dataVersion,
-      clusterVersionMax: hold,
       clock: network.clock,
       rng: world.dice(stream),
       scheduler: this,

@@ -1,6 +1,5 @@
 // What a seed decides about a run of the profile `ephemeral`.
 
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { Dice } from '../world/dice.ts';
 
 const SETTINGS_STREAM = 90;
@@ -16,15 +15,12 @@ export type EphemeralEvent =
   | 'responseLost'
   | 'requestDelayed'
   | 'transferSent'
-  | 'transferWithoutId'
   | 'transferUnconfirmed'
   | 'pushRepeated';
 
 /** The settings of one run. Times are in microseconds. */
 export interface EphemeralSettings {
   readonly nodes: number;
-  /** The members that start with the peer protocol before transfer ids. A restart may upgrade them. */
-  readonly oldIds: readonly number[];
   readonly latencyUs: number;
   /** How long stops and faults go on. */
   readonly faultsUs: number;
@@ -44,17 +40,12 @@ export interface EphemeralSettings {
   readonly hasLargeMessages: boolean;
 }
 
-/** The peer protocol version of the members in `oldIds`. */
-export const OLD_VERSION = SINCE_VERSION.ephemeralTransfers - 1;
-
 export function ephemeralSettings(seed: number): EphemeralSettings {
   const dice = new Dice(seed, SETTINGS_STREAM);
   const nodes = dice.pick([3, 3, 3, 5]);
-  const ids = Array.from({ length: nodes }, (_, i) => i + 1);
   const popEveryUs = (): number => dice.pick([100_000, 1_000_000, 4_000_000]);
   return {
     nodes,
-    oldIds: seed % 4 === 0 ? ids.filter((id) => id === 1 || dice.chance(0.6)) : [],
     latencyUs: dice.pick([100, 1000, 10_000]),
     faultsUs: 20_000_000,
     stopEveryUs: dice.pick([300_000, 2_000_000, 5_000_000]),

@@ -74,7 +74,7 @@ export class Nemesis {
    */
   #scheduleDamage(dice: Dice): void {
     const world = this.#world;
-    const everyUs = world.profile.store?.damageEveryUs;
+    const everyUs = world.profile.store.damageEveryUs;
     if (everyUs === undefined) return;
     world.time.after(dice.between(1, Math.ceil(2 * everyUs)), 'fault', 0, () => {
       if (this.#isOver || this.#hasLostNode) return;

@@ -1,16 +1,14 @@
 // The members restart with the newest release one after the other, while all other faults go on.
 
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { World } from '../world/world.ts';
 
 /** The highest cluster version that the release supports which a node would start with now. */
 export function supportedVersion({ profile, time }: World, nodeId: number): number {
-  const { upgrade, store } = profile;
-  if (upgrade !== undefined)
-    return time.nowUs < upgrade.atUs[nodeId - 1]! ? upgrade.from : CLUSTER_VERSION_MAX;
-  return time.nowUs < (store?.upgradeAtUs ?? 0) ? SINCE_VERSION.segments - 1 : CLUSTER_VERSION_MAX;
+  const { upgrade } = profile;
+  const isOld = upgrade !== undefined && time.nowUs < upgrade.atUs[nodeId - 1]!;
+  return isOld ? upgrade.from : CLUSTER_VERSION_MAX;
 }
 
 export function scheduleUpgrade({ world, nodes }: Cluster): void {

@@ -2,10 +2,9 @@
 // committed, and in the end it is on every member and has reached every group, or is a dead letter.
 
 import { ROW, RowList } from '@queen-ts/base/internal';
-import { liveRanges } from '@queen-ts/engine';
 import type { Engine } from '@queen-ts/engine';
 import { collectRows } from '@queen-ts/engine/internal';
-import { ErasureMarks } from '@queen-ts/engine/testing';
+import { ErasureMarks, liveRanges } from '@queen-ts/engine/testing';
 import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
 import type { AppendEffect } from '@queen-ts/protocol';
 import { splitAppends } from '@queen-ts/protocol/internal';
@@ -80,7 +79,7 @@ export class NothingAcknowledgedIsLost implements Invariant {
     for (const node of memberships.members()) {
       const { startIndex } = node.disk;
       for (let index = 1; index <= startIndex; index += 1) {
-        const missing = this.#missingArchived(node, committed.entry(index)!);
+        const missing = this.#missingCompacted(node, committed.entry(index)!);
         if (missing !== undefined) return missing;
       }
       for (let index = startIndex + 1; index <= committed.lastIndex; index += 1) {
@@ -117,19 +116,16 @@ export class NothingAcknowledgedIsLost implements Invariant {
   }
 
   /** What the state refers to must be readable, also where the log was cut. */
-  #missingArchived(node: SimNode, entry: Entry): string | undefined {
+  #missingCompacted(node: SimNode, entry: Entry): string | undefined {
     if (entry.type !== 'command') return undefined;
     const { state } = this.#facts.committed.engine;
     if (entry.index <= node.disk.droppedIndex) return this.#missingMoved(node, entry, state);
-    const missing = liveRanges(state, entry).find((range) => {
-      return !node.disk.keeps({ index: entry.index, ...range });
-    });
-    return missing === undefined
-      ? undefined
-      : `node ${node.id} has purged bytes ${missing.from} to ${missing.toExclusive} of entry ${entry.index}, which are in use`;
+    const isLost =
+      node.disk.written(entry.index) === undefined && liveRanges(state, entry).length > 0;
+    return isLost ? `node ${node.id} has lost entry ${entry.index}, which is in use` : undefined;
   }
 
-  /** The segments must return every byte that the archive would have kept, except those of erased entities. */
+  /** The segments must return every byte that the state refers to, except those of erased entities. */
   #missingMoved(node: SimNode, entry: Entry, state: Engine['state']): string | undefined {
     const { index, payload } = entry;
     const rows = new RowList();
@@ -139,7 +135,7 @@ export class NothingAcknowledgedIsLost implements Invariant {
     for (let row = 0; row < rows.count; row += 1) {
       const [stream, from] = [rows.get(row, ROW.SERIES), rows.get(row, ROW.FROM)];
       const toExclusive = from + (rows.get(row, ROW.LENGTH) || rows.get(row, ROW.BLOCK_SIZE));
-      const bytes = node.process?.log?.messages?.blocks.read({ index, from, toExclusive, stream });
+      const bytes = node.process?.log?.messages.blocks.read({ index, from, toExclusive, stream });
       if (bytes === undefined)
         return `node ${node.id} has no segment with series ${stream} of entry ${index}`;
       found.set(bytes, from);

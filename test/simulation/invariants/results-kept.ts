@@ -2,7 +2,6 @@
 
 import { completed } from '@queen-ts/engine';
 import { readJobsById } from '@queen-ts/engine/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
 import type { Facts, Invariant } from './invariant.ts';
 
@@ -23,7 +22,6 @@ export class ResultsKept implements Invariant {
 
   /** Call it before a request that has a result. */
   sending(tenant: string, id: string, result: string): void {
-    if (this.#facts.committed.engine.clusterVersion < SINCE_VERSION.compactJobs) return;
     this.#sent.set(id, (this.#sent.get(id) ?? new Set<string>()).add(result));
     this.#open.set(id, tenant);
   }

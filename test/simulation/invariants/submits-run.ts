@@ -3,7 +3,6 @@
 
 import { completed } from '@queen-ts/engine';
 import { readJobsById } from '@queen-ts/engine/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
 import { isOpenState } from '../mixed/scene.ts';
@@ -92,7 +91,6 @@ export class SubmitsRun implements Invariant {
   #review(): void {
     const { committed, nowUs } = this.#facts;
     const { engine } = committed;
-    if (engine.clusterVersion < SINCE_VERSION.jobs) return;
     this.#reviewedUs = nowUs;
     const ended = new Map<string, JobState | 'missing'>();
     const failedUs = new Map<string, number>();

@@ -13,7 +13,7 @@ import {
 import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
-import { jobIdIn, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { jobIdIn } from '@queen-ts/protocol/internal';
 import { FOLLOWED_KEY, MixedPipelines, PIPELINES } from './pipelines.ts';
 import { GROUP, isOpenState, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
@@ -76,18 +76,14 @@ export class MixedJobs {
       [() => this.#submit(recent.map(({ id }) => id)), 7],
       [() => this.#cancel(dice.pick(recent)), 3],
       [() => this.readResults(), 1],
-      [() => this.#removeRecords(), this.#isCompact ? 0.5 : 0],
+      [() => this.#removeRecords(), 0.5],
     ])();
-  }
-
-  get #isCompact(): boolean {
-    return this.#scene.host.clusterVersion() >= SINCE_VERSION.compactJobs;
   }
 
   /** A forced cancellation ends the leases that held the job before it was sent. */
   *#cancel({ id, group, places, state }: Job): Script {
     const { host, dice } = this.#scene;
-    const force = this.#isCompact && dice.chance(0.5);
+    const force = dice.chance(0.5);
     const leases = (): string[] =>
       places.flatMap(({ partition, offset }) => {
         const facts = host.ledger.partition(partition);
@@ -139,7 +135,7 @@ export class MixedJobs {
   *#submit(recent: readonly string[]): Script {
     const scene = this.#scene;
     const { dice } = scene;
-    const subject = this.#isCompact && dice.chance(0.3) ? dice.pick(SUBJECTS) : undefined;
+    const subject = dice.chance(0.3) ? dice.pick(SUBJECTS) : undefined;
     const items = Array.from({ length: dice.between(1, 3) }, () => {
       const { data: payload, ...item } = scene.item(scene.source(), subject ?? scene.entity());
       const asked = {
@@ -147,7 +143,7 @@ export class MixedJobs {
         delayMs: dice.pick([0, 0, 0, 300]),
       };
       // A dependency may be hidden from a subject, or be removed before the submit arrives.
-      const mayFail = this.#isCompact && asked.delayMs > 0 && asked.dependsOn.length > 0;
+      const mayFail = asked.delayMs > 0 && asked.dependsOn.length > 0;
       this.#sent.set(item.id, { ...asked, partition: item.partition!, subject });
       const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, '']);
       const [key, transactionId] = ['k', 't'].map((it) =>

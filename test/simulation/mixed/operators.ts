@@ -6,7 +6,6 @@ import { findEntity, readCopyHolders, readSharedHolders } from '@queen-ts/engine
 import { popCommand, setModeCommand } from '@queen-ts/engine/testing';
 import { CONSUMPTION, SEALING } from '@queen-ts/protocol';
 import type { Command, ConfigureCommand, QueueOptionsPatch } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { FILTERS } from './consumers.ts';
 import { anyOptions, presetOptions } from './options.ts';
 import { timerFor } from './producers.ts';
@@ -141,7 +140,6 @@ export function* deleteSomething(scene: Scene): Script {
     const numberOf = (name: string): number | undefined =>
       scene.host.ledger.liveQueues.find((it) => it.name === name)?.queue;
     const [source, hidden] = [numberOf(queue), numberOf(`${queue}\u0001${group}`)];
-    const isRemembered = scene.host.clusterVersion() >= SINCE_VERSION.lastingRoutes;
     yield* remove(scene, [queue], {
       kind: 'deleteGroup',
       queue,
@@ -150,7 +148,6 @@ export function* deleteSomething(scene: Scene): Script {
     });
     // Only the deletion of the tenant frees the name, and that removes the queue too.
     if (
-      isRemembered &&
       hidden !== undefined &&
       (yield* popsUnfiltered(scene, queue, group)) &&
       numberOf(queue) === source

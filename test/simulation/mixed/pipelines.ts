@@ -3,7 +3,6 @@
 import { isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
 import type { Job } from '@queen-ts/engine/testing';
 import type { PopOutcome } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { settle } from './consumers.ts';
 import { ENTITIES, GROUP, isOpenState, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
@@ -72,8 +71,7 @@ export class MixedPipelines {
   }
 
   *act(): Script {
-    const { host, dice } = this.#scene;
-    if (host.clusterVersion() < SINCE_VERSION.pipelines) return;
+    const { dice } = this.#scene;
     const failed = [...this.#known.records.values()].filter(({ state }) => state === 'failed');
     // More would outlast the time that a run has to finish, because ordered pipelines wait for each other.
     if (this.#childCount > CHILDREN_MAX) return;

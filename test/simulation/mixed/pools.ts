@@ -3,7 +3,6 @@
 import { splitTableKey } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Command, CursorPutEffect, Effect } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { KeyOverride, Pause, PoolDefinition } from '@queen-ts/protocol/internal';
 import { leaseText } from '../facts/ledger.ts';
 import type { PartitionFacts } from '../facts/ledger.ts';
@@ -29,8 +28,7 @@ export class MixedPool {
   }
 
   *act(): Script {
-    const { dice, host } = this.#scene;
-    if (host.clusterVersion() < SINCE_VERSION.pools) return;
+    const { dice } = this.#scene;
     const at = { pool: POOL, key: dice.pick(KEYS) };
     const limits = () => ({
       concurrency: dice.pick([0, 1, 1, 2]) || undefined,

@@ -5,12 +5,7 @@ import { readLinkSources, withOriginals } from '@queen-ts/engine/internal';
 import type { PushItem } from '@queen-ts/engine/testing';
 import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { Access, Outcome, ScheduleOperation } from '@queen-ts/protocol';
-import {
-  ANY_OFFSET,
-  SINCE_VERSION,
-  StoredMessages,
-  withLinkedMessages,
-} from '@queen-ts/protocol/internal';
+import { ANY_OFFSET, StoredMessages, withLinkedMessages } from '@queen-ts/protocol/internal';
 import type { PartitionFacts } from '../facts/ledger.ts';
 import { GROUP, read, SOURCES, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
@@ -65,7 +60,6 @@ export function* link(scene: Scene): Script {
 /** Links a message with a generated id into another source and back. */
 function* linkAndReturn(scene: Scene): Script {
   const { host } = scene;
-  if (host.clusterVersion() < SINCE_VERSION.returningLinks) return;
   const [queue, other] = SOURCES as [string, string];
   const partition = scene.entity();
   const { id: _, ...item } = scene.item(queue, partition);

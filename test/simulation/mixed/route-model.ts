@@ -2,7 +2,6 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, EffectOf } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { MessageFacts, PartitionFacts } from '../facts/ledger.ts';
 import type { Host } from './scene.ts';
 
@@ -108,9 +107,7 @@ export class RouteModel {
       const match = this.#dueOf(target.queueNumber).find((it) => it.target === target.name);
       if (match?.message.id !== id)
         return `copies message ${data[0]} to ${target.queue}/${target.name}, where it is not due next`;
-      const namesOriginal =
-        route.isFiltered && this.#host.clusterVersion() >= SINCE_VERSION.originalOffsets;
-      if (originalOffset !== (namesOriginal ? match.offset : undefined))
+      if (originalOffset !== (route.isFiltered ? match.offset : undefined))
         return `copies offset ${match.offset} to ${target.queue}/${target.name}, and names offset ${originalOffset} as its original`;
       route.due = route.due.filter((it) => it !== match);
       this.#host.count(match.isHistory ? 'historyCopied' : 'matchCopied');

@@ -66,7 +66,6 @@ export interface Host {
   readonly handouts: HandoutFacts;
   readonly dice: Dice;
   hashKey(): Uint32Array;
-  clusterVersion(): number;
   /** The date, as clients know it. */
   nowUs(): number;
   count(event: MixedEvent | 'budgetFilled'): void;

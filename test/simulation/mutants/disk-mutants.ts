@@ -30,16 +30,10 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     disk: { coversNewest: true },
   },
   {
-    name: 'purge-too-much',
-    what: 'with a record the one that follows is purged, too',
-    profile: 'legacy',
-    disk: { purgesNeighbours: true },
-  },
-  {
     name: 'install-without-fsync',
     what: 'the records of an installed snapshot are not durable when its install is',
     disk: { installsUnsynced: true },
-    profile: 'legacy',
+    profile: 'conversion',
   },
   {
     name: 'same-identity-again',

@@ -3,28 +3,8 @@
 import { LocalBroker } from '@queen-ts/cluster/internal';
 import { EngineRestorer } from '@queen-ts/engine';
 import type { Engine } from '@queen-ts/engine';
-import { EngineDriver } from '@queen-ts/engine/testing';
-import { EFFECT } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
-
-const laneKeepsNoBlocks: Mutant = {
-  name: 'lane-keeps-no-blocks',
-  what: 'the archive is purged of blocks that only a lane refers to',
-  profile: 'legacy',
-  install: () => {
-    const hooks = Object.getPrototypeOf(
-      new EngineDriver().engine.state.features,
-    ) as Engine['state']['features'];
-    return replaceMethod(hooks, 'livePayload', (livePayload) => {
-      return function (this: typeof hooks, state, effect, index) {
-        const ranges = livePayload.call(this, state, effect, index);
-        if (effect.kind !== EFFECT.LANE_APPENDS) return ranges;
-        return ranges.filter(({ from }) => from >= effect.blockStart);
-      };
-    });
-  },
-};
 
 const laneStartLostInCheckpoint: Mutant = {
   name: 'lane-start-lost-in-checkpoint',
@@ -57,8 +37,4 @@ const laneEndUncommitted: Mutant = {
 };
 
 /** Planted bugs of lanes. */
-export const LANE_MUTANTS: readonly Mutant[] = [
-  laneKeepsNoBlocks,
-  laneStartLostInCheckpoint,
-  laneEndUncommitted,
-];
+export const LANE_MUTANTS: readonly Mutant[] = [laneStartLostInCheckpoint, laneEndUncommitted];

@@ -4,7 +4,6 @@
 import { findEntity } from '@queen-ts/engine/internal';
 import { setModeCommand } from '@queen-ts/engine/testing';
 import type { Access, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
 import type { ResultsKept } from '../invariants/results-kept.ts';
@@ -210,8 +209,7 @@ export class NoisyUser extends User {
 
   /** Puts its workers into a pool. Then it adds a pool of absent groups, a key's override or pause, or priorities. */
   *#usePools(queue: string): Script {
-    const { dice, host } = this.scene;
-    if (host.clusterVersion() < SINCE_VERSION.pools) return;
+    const { dice } = this.scene;
     const groups = [{ queue, group: GROUP.work }];
     const definition = { key: '{key}', groups, perKey: {}, total: {} };
     yield* this.send({ kind: 'setPool', pool: queue, definition });

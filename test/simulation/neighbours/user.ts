@@ -5,12 +5,7 @@ import { ackCommand, jobsCommand, popCommand, settleCommand } from '@queen-ts/en
 import type { PopFields } from '@queen-ts/engine/testing';
 import { SEALING } from '@queen-ts/protocol';
 import type { Access, AckCommand, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
-import {
-  JOBS_NAMESPACE,
-  jobIdIn,
-  jobTransactionId,
-  SINCE_VERSION,
-} from '@queen-ts/protocol/internal';
+import { jobIdIn } from '@queen-ts/protocol/internal';
 import { receiptsOf } from '../clients/sharer.ts';
 import type { SubmitsRun } from '../invariants/submits-run.ts';
 import { FILTERS } from '../mixed/consumers.ts';
@@ -76,41 +71,6 @@ export class User {
     return { outcome, ids };
   }
 
-  /** Submits jobs as the SDK of release 0.4.0 does: a KV row and a message in one transaction. */
-  *submitJobRows(items: readonly Item[]): Script<Outcome | undefined> {
-    const { scene } = this;
-    const fields = { state: 'waiting' };
-    const ops = items.map((item) => ({ ...this.#putRow(item, fields), expect: 0, required: true }));
-    const acknowledge = this.submits.submitting(this.tenant, items);
-    const outcome = yield* this.send({
-      kind: 'transaction',
-      transactionId: scene.mint(),
-      acks: [],
-      push: scene.push(items.map((it) => ({ ...it, id: jobTransactionId(it.id, GROUP.work) }))),
-      riders: [{ kind: 'kv', ops }],
-    });
-    if (outcome?.kind === 'transaction') acknowledge(items.map(({ id }) => id));
-    return outcome;
-  }
-
-  /** Acks what a pop has delivered and completes these jobs' rows in one transaction, as that SDK does. */
-  completeJobRows(pop: PopOutcome, items: readonly Item[]): Script<Outcome | undefined> {
-    const ops = items.map((item) => this.#putRow(item, { state: 'completed', result: 1 }));
-    return this.send({
-      kind: 'transaction',
-      transactionId: this.scene.mint(),
-      acks: [this.#ack(pop)],
-      push: undefined,
-      riders: [{ kind: 'kv', ops }],
-    });
-  }
-
-  #putRow({ id, queue, partition }: Item, fields: object) {
-    const value = JSON.stringify({ queue, partition, ...this.#terms, ...fields });
-    const row = { ns: JOBS_NAMESPACE, key: id, value, ttlSeconds: this.#terms.ttlSeconds };
-    return { op: 'put', ...row, expect: undefined, required: false } as const;
-  }
-
   setTimers(items: readonly Item[], delayUs: number, access?: Access): Script<Outcome | undefined> {
     const operations = items.map(({ queue, partition, id, data }) => {
       const message = { headers: new Uint8Array(0), payload: encodeUtf8(JSON.stringify(data)) };
@@ -131,8 +91,7 @@ export class User {
     const none = new Uint8Array(0);
     const timing = { cron: '', timezone: 'UTC', everyMs, missed: 'latest' } as const;
     const message = { headers: none, payload: encodeUtf8(JSON.stringify(data)), fingerprint: none };
-    const { host, dice } = this.scene;
-    const isJob = host.clusterVersion() >= SINCE_VERSION.pipelines && dice.chance(0.5);
+    const isJob = this.scene.dice.chance(0.5);
     const target = { queue, partition, ...(isJob && { submitsJob: true as const }) };
     const definition = { ...timing, ...message, ...target, producerSub: undefined };
     const sealing = SEALING.WAIVED;

@@ -14,8 +14,6 @@ export interface DiskBugs {
   readonly trustsTail: boolean;
   /** The newest checkpoint counts as if an older one stood behind it. */
   readonly coversNewest: boolean;
-  /** A purge takes along the record after its last one. */
-  readonly purgesNeighbours: boolean;
   /** The records of an installed snapshot are not durable. */
   readonly installsUnsynced: boolean;
   /** A new disk has the identity of the one that was lost. */
@@ -31,6 +29,5 @@ export const NO_DISK_BUGS: DiskBugs = {
   trustsTail: false,
   keepsIdentity: false,
   coversNewest: false,
-  purgesNeighbours: false,
   installsUnsynced: false,
 };

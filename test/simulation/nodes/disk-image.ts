@@ -1,8 +1,8 @@
-// What lies durably on one disk: the log from its start on, what is left of the records before that (the
-// archive), and two checkpoints. Knows nothing of time or of writes that are on their way.
+// What lies durably on one disk: the log from its start on, the records before that which are not yet deleted,
+// the segments and two checkpoints. Knows nothing of time or of writes that are on their way.
 
 import { assert } from '@queen-ts/base';
-import type { Entry, PayloadRange, PurgedRecord } from '@queen-ts/raft';
+import type { Entry } from '@queen-ts/raft';
 import { MemorySegments } from '@queen-ts/storage/testing';
 import type { StoredCheckpoint } from './checkpoints.ts';
 import { SegmentDamage } from './segment-damage.ts';
@@ -13,10 +13,6 @@ export interface DiskRecord {
   readonly entry: Entry;
   /** What would be read now if nobody checked; undefined while the record is whole. */
   damaged: Entry | undefined;
-  /** What is left of an archived payload; undefined: all of it. */
-  kept: readonly PayloadRange[] | undefined;
-  /** The head that a purge has put in the place of the entry's. */
-  readonly head?: Uint8Array | undefined;
 }
 
 /** A checkpoint, and its pieces as they would be read if nobody checked. */
@@ -28,7 +24,7 @@ export interface DiskCheckpoint {
 /** What a received snapshot puts in the place of everything. */
 export interface StagedSnapshot {
   readonly checkpoint: StoredCheckpoint;
-  readonly archive: readonly DiskRecord[];
+  readonly records: readonly DiskRecord[];
   /** Segments replace the records up to this one. */
   readonly movedIndex: number;
   /** A new directory of segments; undefined if the node keeps its own. */
@@ -40,7 +36,7 @@ export class DiskImage {
   readonly records = new Map<number, DiskRecord>();
   /** The newest is the last. */
   checkpoints: readonly DiskCheckpoint[] = [];
-  /** Up to here records belong to the archive, where any may be missing. */
+  /** The log starts after this entry. */
   startIndex = 0;
   startTerm = 0;
   lastIndex = 0;
@@ -57,11 +53,11 @@ export class DiskImage {
   /** Appends consecutive records; they replace what lies at and after the first one's index. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
-    assert(first !== undefined && first.index > this.startIndex, 'append into the archive');
+    assert(first !== undefined && first.index > this.startIndex, 'append before the log starts');
     assert(first.index <= this.lastIndex + 1, () => `a hole before ${first.index}`);
     for (let index = first.index; index <= this.lastIndex; index += 1) this.records.delete(index);
     for (const entry of entries) {
-      this.records.set(entry.index, { entry, damaged: undefined, kept: undefined });
+      this.records.set(entry.index, { entry, damaged: undefined });
       this.lastIndex = entry.index;
     }
   }
@@ -75,35 +71,21 @@ export class DiskImage {
     this.startTerm = record.entry.term;
   }
 
-  /** Deletes a prefix of the archive. */
+  /** Deletes a prefix of the records before the log's start. */
   drop(index: number): void {
     assert(index <= this.startIndex, () => `record ${index} is dropped from the log`);
     while (this.droppedIndex < index) this.records.delete(++this.droppedIndex);
   }
 
-  /** Purges archived records; returns what brings them back. */
-  purge(purged: readonly PurgedRecord[]): () => void {
-    const before: [number, DiskRecord][] = [];
-    for (const { index, kept, head } of purged) {
-      const record = this.records.get(index);
-      if (record === undefined) continue;
-      assert(index <= this.startIndex, () => `record ${index} is purged from the log`);
-      before.push([index, record]);
-      if (kept.length === 0) this.records.delete(index);
-      else this.records.set(index, { ...record, kept, head: head ?? record.head });
-    }
-    return () => before.forEach(([index, record]) => this.records.set(index, record));
-  }
-
   /** Puts a snapshot in the place of everything. */
-  install({ checkpoint, archive, movedIndex, segments }: StagedSnapshot): void {
+  install({ checkpoint, records, movedIndex, segments }: StagedSnapshot): void {
     if (segments !== undefined) {
       this.segments = segments;
       this.segmentDamage = new SegmentDamage(segments);
     }
     this.droppedIndex = movedIndex;
     this.records.clear();
-    for (const record of archive) this.records.set(record.entry.index, record);
+    for (const record of records) this.records.set(record.entry.index, record);
     this.checkpoints = [{ stored: checkpoint, damagedPieces: undefined }];
     this.startIndex = checkpoint.meta.index;
     this.startTerm = checkpoint.term;

@@ -2,7 +2,7 @@
 // begun; a crash in between loses, keeps or tears them. Damage and errors come from the nemesis.
 
 import { assert } from '@queen-ts/base';
-import type { CheckpointMeta, Entry, HardState, PurgedRecord } from '@queen-ts/raft';
+import type { CheckpointMeta, Entry, HardState } from '@queen-ts/raft';
 import type { MirrorFile } from '@queen-ts/storage/internal';
 import { systemError } from '@queen-ts/storage/testing';
 import type { FileOperation, MemorySegments } from '@queen-ts/storage/testing';
@@ -15,7 +15,7 @@ import { DiskImage } from './disk-image.ts';
 import type { DiskCheckpoint, DiskRecord, StagedSnapshot } from './disk-image.ts';
 import type { SegmentDamage } from './segment-damage.ts';
 
-type WriteKind = 'append' | 'save' | 'checkpoint' | 'compact' | 'purge' | 'stage' | 'install';
+type WriteKind = 'append' | 'save' | 'checkpoint' | 'compact' | 'drop' | 'stage' | 'install';
 
 /** A write that is on its way. */
 interface PendingWrite {
@@ -57,8 +57,6 @@ export class SimDisk {
   #hardState = ZERO_STATE;
   #pending: PendingWrite[] = [];
   #busyUntilUs = 0;
-  /** Brings back what was purged since the last sync. */
-  #unsyncedPurges: (() => void)[] = [];
   /** With the bug that installs without a sync: up to here records are lost at the next crash. */
   #unsyncedIndex = 0;
   /** With the bug that swallows errors: what this process writes is lost from here on. */
@@ -98,7 +96,7 @@ export class SimDisk {
     return this.#image.lastIndex;
   }
 
-  /** Up to here records belong to the archive. */
+  /** The log starts after this entry. */
   get startIndex(): number {
     return this.#image.startIndex;
   }
@@ -128,7 +126,7 @@ export class SimDisk {
     return this.#image.hasDamage;
   }
 
-  /** Durable records, the archived ones first. */
+  /** Durable records, in order. */
   get records(): readonly DiskRecord[] {
     return [...this.#image.records.values()].toSorted((a, b) => a.entry.index - b.entry.index);
   }
@@ -150,17 +148,6 @@ export class SimDisk {
     return index === startIndex ? startTerm : this.written(index)?.term;
   }
 
-  /** Whether these bytes of an archived payload can be read. */
-  keeps(range: { index: number; from: number; toExclusive: number }): boolean {
-    const record = this.#image.records.get(range.index);
-    if (record?.kept === undefined) return record !== undefined;
-    // A read may span ranges that touch, as in the real log.
-    let at = range.from;
-    for (const { from, toExclusive } of record.kept)
-      if (from <= at && at < toExclusive) at = toExclusive;
-    return at >= range.toExclusive;
-  }
-
   /** All records, verified. Throws CORRUPTION when one is damaged. */
   readAll(): Entry[] {
     return this.records.map((record) => this.#verified(record));
@@ -177,7 +164,6 @@ export class SimDisk {
     assert(entries.length > 0, 'append of nothing');
     return this.#write(user, 'append', () => {
       this.#image.append(entries);
-      this.#unsyncedPurges = [];
       this.#onAppended(entries);
     });
   }
@@ -191,24 +177,10 @@ export class SimDisk {
     });
   }
 
-  /** Purges archived records; until the next sync a crash may bring them back. */
-  purge(user: DiskUser, purged: readonly PurgedRecord[]): Promise<void> {
-    return this.#write(user, 'purge', () => {
-      this.#unsyncedPurges.push(this.#image.purge(purged));
-      const neighbour = (purged.at(-1)?.index ?? 0) + 1;
-      if (this.bugs.purgesNeighbours && neighbour <= this.startIndex) {
-        this.#image.purge([{ index: neighbour, kept: [] }]);
-      }
-      this.#world.count('archivePurged');
-      this.#world.trace.add(() => `disk ${this.nodeId}: purges ${indexesOf(purged)}`);
-    });
-  }
-
   /** Deletes the records that the message store has taken over. */
   drop(user: DiskUser, index: number): Promise<void> {
-    return this.#write(user, 'purge', () => {
+    return this.#write(user, 'drop', () => {
       this.#image.drop(index);
-      this.#unsyncedPurges = [];
       this.#world.count('prefixDropped');
       this.#world.trace.add(() => `disk ${this.nodeId}: drops the records up to ${index}`);
     });
@@ -236,7 +208,7 @@ export class SimDisk {
   /** May kill a process that has just read or stored a packet of a snapshot's segments. */
   afterPacket(user: DiskUser): void {
     const { isPeaceful, profile, time } = this.#world;
-    if (isPeaceful || !this.#dice.chance(profile.store!.packetCrashRate)) return;
+    if (isPeaceful || !this.#dice.chance(profile.store.packetCrashRate)) return;
     this.#world.count('transferCrashed');
     time.after(0, 'fault', this.nodeId, () => user.kill('between two packets of a snapshot'));
   }
@@ -254,11 +226,10 @@ export class SimDisk {
     return this.#write(user, 'stage', () => {});
   }
 
-  /** Puts a snapshot in the place of log, archive and checkpoints, in one step. */
+  /** Puts a snapshot in the place of log, segments and checkpoints, in one step. */
   install(user: DiskUser, snapshot: StagedSnapshot): Promise<void> {
     return this.#write(user, 'install', () => {
       this.#image.install(snapshot);
-      this.#unsyncedPurges = [];
       const { meta } = snapshot.checkpoint;
       this.#unsyncedIndex = this.bugs.installsUnsynced ? meta.index : 0;
       this.#world.count('snapshotInstalled');
@@ -283,11 +254,6 @@ export class SimDisk {
     return this.#write(user, 'save', () => {
       this.#hardState = this.bugs.forgetsVotes ? { ...state, votedFor: 0 } : state;
     });
-  }
-
-  /** What purges have left of an archived record. */
-  leftOf(index: number): Pick<DiskRecord, 'kept' | 'head'> | undefined {
-    return this.#image.records.get(index);
   }
 
   /** Makes a checkpoint durable; of those before it, the one at `keptIndex` stays. */
@@ -330,11 +296,6 @@ export class SimDisk {
     }
     this.#pending = [];
     this.segments.cutPower(() => this.#dice.chance(0.5));
-    // What was deleted without a sync is back, all of it or nothing.
-    if (this.#dice.chance(0.5)) {
-      for (const undo of this.#unsyncedPurges.toReversed()) undo();
-    }
-    this.#unsyncedPurges = [];
     for (let index = 1; index <= this.#unsyncedIndex; index += 1) this.#image.records.delete(index);
     this.#unsyncedIndex = 0;
   }
@@ -457,8 +418,4 @@ export class SimDisk {
     this.#world.count('crashAtDisk');
     user.kill(reason);
   }
-}
-
-function indexesOf(records: readonly PurgedRecord[]): string {
-  return records.map(({ index, kept }) => (kept.length > 0 ? `${index} in part` : index)).join(' ');
 }

@@ -1,9 +1,9 @@
 // The log of one process on its node's disk: what the product's LevelDB log is to the real one.
 
 import { assert } from '@queen-ts/base';
-import type { ArchivedRecord, Entry, LogArchive, LogStore, PurgedRecord } from '@queen-ts/raft';
+import type { Entry, LogStore } from '@queen-ts/raft';
 import type { StoredRange } from '@queen-ts/base/internal';
-import type { SegmentStore } from '@queen-ts/storage/testing';
+import type { SegmentStore, SourceRecords } from '@queen-ts/storage/testing';
 import type { World } from '../world/world.ts';
 import { openStore } from './message-store.ts';
 import { DiskError } from './disk-error.ts';
@@ -13,18 +13,13 @@ import type { FailureLatch, StoreUser } from './stores.ts';
 
 /** The log as one process sees it: begun appends included. */
 export class SimLogStore implements LogStore {
-  readonly archive: LogArchive = {
-    next: (from, toExclusive) => this.#nextRecord(from, Math.min(toExclusive, this.firstIndex)),
-    purge: (records) => this.#purge(records),
-    reclaim: () => Promise.resolve(true),
-    unreclaimedBytes: () => 0,
-  };
-  messages: SegmentStore | undefined;
+  /** Set by {@link openStore}. */
+  messages!: SegmentStore;
   readonly #world: World;
   readonly #disk: SimDisk;
   readonly #user: StoreUser;
   readonly #latch: FailureLatch;
-  /** Entries of the log, and those that are left of the archive. */
+  /** Entries of the log, and those before its start that are not deleted. */
   readonly #live = new Map<number, Entry>();
   #memberships: Entry[] = [];
   #startIndex = 0;
@@ -43,17 +38,14 @@ export class SimLogStore implements LogStore {
     this.#readAll();
   }
 
-  /** Opens the message store of a world that has one. */
+  /** Opens the message store. */
   async openStore(): Promise<void> {
     this.messages = await openStore({
       disk: this.#disk,
       user: this.#user,
       world: this.#world,
       records: {
-        next: (from, toExclusive) => {
-          const record = this.#nextRecord(from, toExclusive);
-          return record && { ...record, term: this.#live.get(record.index)!.term };
-        },
+        next: (from, toExclusive) => this.#nextRecord(from, toExclusive),
         payload: (range) => this.#recordPayload(range),
       },
       drop: async (lastIndex) => {
@@ -77,7 +69,7 @@ export class SimLogStore implements LogStore {
     return index > this.#startIndex ? this.#live.get(index)?.term : undefined;
   }
 
-  /** The entries of type membership that the log or the archive holds, in order. */
+  /** The entries of type membership that are not deleted, in order. */
   get memberships(): readonly Entry[] {
     return this.#memberships;
   }
@@ -105,7 +97,6 @@ export class SimLogStore implements LogStore {
   }
 
   payload(range: StoredRange): Uint8Array {
-    if (this.messages === undefined) return this.#recordPayload(range);
     if (this.#isInstalling) throw new DiskError('STORE_CLOSED', 'a snapshot is being installed');
     const bytes = this.messages.blocks.read(range);
     this.#world.count(bytes === undefined ? 'readBesideSegments' : 'readFromSegment');
@@ -114,13 +105,8 @@ export class SimLogStore implements LogStore {
 
   #recordPayload(range: StoredRange): Uint8Array {
     const { index, from, toExclusive } = range;
-    const isArchived = index <= this.#startIndex;
-    if (isArchived && !this.#disk.keeps(range)) {
-      throw new DiskError(
-        'LOG_COMPACTED',
-        `bytes ${from} to ${toExclusive} of ${index} were purged`,
-      );
-    }
+    if (index <= this.#startIndex && this.#disk.written(index) === undefined)
+      throw new DiskError('LOG_COMPACTED', `entry ${index} was deleted`);
     return this.#read(index).payload.subarray(from, toExclusive);
   }
 
@@ -166,9 +152,9 @@ export class SimLogStore implements LogStore {
     assert(!this.#isAppending, 'install overlaps an append');
     this.#staged = undefined;
     this.#isInstalling = true;
-    if (this.messages !== undefined) await this.messages.close();
+    await this.messages.close();
     await this.#latch.write(() => this.#disk.install(this.#user, staged.snapshot));
-    if (this.messages !== undefined) await this.openStore();
+    await this.openStore();
     this.#readAll();
     this.#isInstalling = false;
     staged.onInstalled();
@@ -193,33 +179,13 @@ export class SimLogStore implements LogStore {
     this.#lastIndex = entry.index;
   }
 
-  #nextRecord(from: number, end: number): ArchivedRecord | undefined {
+  #nextRecord(from: number, end: number): ReturnType<SourceRecords['next']> {
     for (let index = from; index < end; index += 1) {
       if (!this.#live.has(index)) continue;
-      const { type, head, payload } = this.#read(index);
-      const record = { index, type, head, payloadBytes: payload.length };
-      // Both kinds of store in one cluster, as during an upgrade: every other node rewrites what it keeps.
-      if (this.#disk.nodeId % 2 === 0) return record;
-      const { kept = [{ from: 0, toExclusive: payload.length }], head: left = head } =
-        this.#disk.leftOf(index) ?? {};
-      const keptBytes = kept.reduce((sum, { from, toExclusive }) => sum + toExclusive - from, 0);
-      const sizes = { keptBytes, storedBytes: left.length + keptBytes };
-      return { ...record, head: left, sizes, isRewritten: left !== head };
+      const { term, type, head, payload } = this.#read(index);
+      return { index, term, type, head, payloadBytes: payload.length };
     }
     return undefined;
-  }
-
-  async #purge(records: readonly PurgedRecord[]): Promise<number> {
-    await this.#latch.write(() => this.#disk.purge(this.#user, records));
-    let purgedBytes = 0;
-    for (const { index, kept } of records) {
-      const entry = this.#live.get(index);
-      if (entry === undefined || kept.length > 0) continue;
-      purgedBytes += entry.head.length + entry.payload.length;
-      this.#live.delete(index);
-      this.#memberships = this.#memberships.filter((other) => other !== entry);
-    }
-    return purgedBytes;
   }
 
   #read(index: number): Entry {

@@ -20,10 +20,16 @@ interface StoreParts {
 }
 
 /** Opens the store. Another member always has a copy of a damaged segment, so a failure of the store is a violation. */
-export function openStore({ disk, user, world, records, drop }: StoreParts): Promise<SegmentStore> {
+export async function openStore({
+  disk,
+  user,
+  world,
+  records,
+  drop,
+}: StoreParts): Promise<SegmentStore> {
   const files = disk.segments.open((operation) => disk.beforeFileOperation(user, operation));
-  const { limits, othersPollUs = limits.pollUs } = world.profile.store!;
-  return SegmentStore.open({
+  const { limits, othersPollUs = limits.pollUs } = world.profile.store;
+  const store = await SegmentStore.open({
     files,
     limits: disk.nodeId === 1 ? limits : { ...limits, pollUs: othersPollUs },
     repairs: repairsOf(world, disk),
@@ -47,6 +53,26 @@ export function openStore({ disk, user, world, records, drop }: StoreParts): Pro
       drop: (index) => drop(index).then(() => true),
     },
   });
+  postponeStart(store, world);
+  return store;
+}
+
+/** Keeps the store idle until the profile's `startAtUs`. */
+function postponeStart(store: SegmentStore, world: World): void {
+  const [start, stop] = [store.start.bind(store), store.stop.bind(store)];
+  let cancel: (() => void) | undefined;
+  store.start = (host) => {
+    const waitUs = world.profile.store.startAtUs - world.time.nowUs;
+    if (waitUs <= 0) return start(host);
+    cancel = host.scheduler.after(waitUs, () => {
+      world.count('storeStartedLate');
+      start(host);
+    });
+  };
+  store.stop = () => {
+    cancel?.();
+    return stop();
+  };
 }
 
 function repairsOf(world: World, { nodeId, segmentDamage }: SimDisk): Repairs {

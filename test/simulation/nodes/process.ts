@@ -3,7 +3,7 @@
 
 import { parseUuid } from '@queen-ts/base';
 import { openBroker } from '@queen-ts/cluster';
-import type { BrokerOptions, ClusterOptions, NodeBroker, Scheduler } from '@queen-ts/cluster';
+import type { ClusterOptions, NodeBroker, Scheduler } from '@queen-ts/cluster';
 import type { Entry, LogStore, Message, NodeId } from '@queen-ts/raft';
 import type { Standby } from '@queen-ts/server/internal';
 import { supportedVersion } from '../faults/rolling-upgrade.ts';
@@ -154,7 +154,10 @@ export class Process implements StoreUser, Scheduler {
           sourceId: parseUuid(disk.mirrorFile.sourceId)!,
           ownTerm: disk.mirrorFile.ownTerm ?? Infinity,
         },
-        ...this.#dataVersion(),
+        dataVersion: {
+          current: disk.dataVersion,
+          raise: (version) => this.latch.write(() => disk.raiseVersion(this, version)),
+        },
         clusterVersionMax: world.profile.upgrade && supportedVersion(world, id),
         checkpoints,
         snapshots: this.snapshots,
@@ -179,14 +182,6 @@ export class Process implements StoreUser, Scheduler {
       },
       this.#clusterOptions(),
     );
-  }
-
-  #dataVersion(): Pick<BrokerOptions, 'dataVersion'> {
-    const { world, disk } = this.host;
-    if (world.profile.store === undefined) return {};
-    const raise = (version: number): Promise<void> =>
-      this.latch.write(() => disk.raiseVersion(this, version));
-    return { dataVersion: { current: disk.dataVersion, raise } };
   }
 
   #clusterOptions(): ClusterOptions {
@@ -229,7 +224,7 @@ export class Process implements StoreUser, Scheduler {
       throw new DiskError('CORRUPTION', `no checkpoint reaches the log's start ${log.firstIndex}`);
     }
     for (let index = fromIndex + 1; index <= log.lastIndex; index += 1) onEntry(log.peek(index)!);
-    if (world.profile.store !== undefined) await log.openStore();
+    await log.openStore();
     this.log = log;
     return log;
   }

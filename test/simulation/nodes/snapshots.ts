@@ -18,7 +18,7 @@ import type { SimDisk } from './disk.ts';
 import type { SimLogStore } from './log-store.ts';
 import type { FailureLatch, StoreUser } from './stores.ts';
 
-/** Records of the archive that one piece stands for. */
+/** Records that one piece stands for. */
 const RECORDS_PER_PIECE = 8;
 
 const PACKET_BYTES = 4096;
@@ -72,12 +72,18 @@ export class SimSnapshotStore implements SnapshotStore {
     if (checkpoint === undefined) return undefined;
     const { index, membership } = checkpoint.meta;
     const records = latch.read(() => disk.recordsUpTo(index));
-    const segments = log()?.messages?.export({ stateIndex: index });
-    const packets = segments?.packets(PACKET_BYTES);
+    const segments = log()!.messages.export({ stateIndex: index });
+    const packets = segments.packets(PACKET_BYTES);
     const begin = (): number => {
-      const { movedIndex = 0, afterIndex = 0 } = segments ?? {};
-      const archive = records.filter(({ entry }) => entry.index > movedIndex);
-      return world.snapshots.add({ checkpoint, archive, movedIndex, afterIndex, packets: [] });
+      const { movedIndex, afterIndex } = segments;
+      const unmoved = records.filter(({ entry }) => entry.index > movedIndex);
+      return world.snapshots.add({
+        checkpoint,
+        records: unmoved,
+        movedIndex,
+        afterIndex,
+        packets: [],
+      });
     };
     let number: number | undefined;
     let at = 0;
@@ -85,21 +91,21 @@ export class SimSnapshotStore implements SnapshotStore {
       position: { index, term: checkpoint.term, checksum: 0 },
       membership,
       omit: (held) =>
-        segments!.omit(JSON.parse(Buffer.from(held).toString()) as Offer['held'], (it) =>
+        segments.omit(JSON.parse(Buffer.from(held).toString()) as Offer['held'], (it) =>
           log()!.term(it),
         ),
       next: async () => {
         await Promise.resolve();
         const content = world.snapshots.get((number ??= begin()))!;
         if (at >= logPiecesOf(content)) {
-          const packet = packets && (await packets.next());
-          if (packet === undefined || packet.done === true) return undefined;
+          const packet = await packets.next();
+          if (packet.done === true) return undefined;
           content.packets.push(packet.value);
           disk.afterPacket(user);
         }
         return new Uint8Array(Uint32Array.of(number, at++).buffer);
       },
-      close: () => segments?.close() ?? Promise.resolve(),
+      close: () => segments.close(),
     };
   }
 
@@ -110,7 +116,7 @@ export class SimSnapshotStore implements SnapshotStore {
     const offering =
       commitIndex === undefined
         ? undefined
-        : log?.messages?.offer(commitIndex, (it) => log.term(it));
+        : log?.messages.offer(commitIndex, (it) => log.term(it));
     const offer = offering && (await this.#parts.latch.writeFiles(offering));
     return new SimIncoming(this.#parts, offer, () => (this.#isReceiving = false));
   }
@@ -147,7 +153,7 @@ class SimIncoming implements IncomingSnapshot {
     }
     this.#content = content;
     this.#next += 1;
-    if (at === 0 && world.profile.store !== undefined) await latch.writeFiles(this.#begin(content));
+    if (at === 0) await latch.writeFiles(this.#begin(content));
     const packet = content.packets[at - logPiecesOf(content)];
     if (packet === undefined) await latch.write(() => disk.stage(user));
     else {
@@ -170,7 +176,7 @@ class SimIncoming implements IncomingSnapshot {
     }
     const { meta, term } = checkpoint;
     assert(log() !== undefined, 'a snapshot before the log is open');
-    const ownIndex = log()!.messages?.blocks.movedIndex ?? 0;
+    const ownIndex = log()!.messages.blocks.movedIndex;
     this.#isStaged = true;
     log()!.stage({ ...content, segments: this.#directory }, () => {
       if (afterIndex > 0) world.count(afterIndex > ownIndex ? 'catchUpResumed' : 'catchUpKeptOwn');
@@ -213,6 +219,6 @@ function assertValid(problem: string | undefined): void {
   assert(problem === undefined, () => `a received snapshot is invalid: ${problem}`);
 }
 
-function logPiecesOf({ archive }: SentSnapshot): number {
-  return 1 + Math.ceil(archive.length / RECORDS_PER_PIECE);
+function logPiecesOf({ records }: SentSnapshot): number {
+  return 1 + Math.ceil(records.length / RECORDS_PER_PIECE);
 }

@@ -134,8 +134,7 @@ export interface Profile {
   readonly limits: BrokerLimits;
   readonly engineLimits: EngineLimits;
   readonly logLimits: LogLimits;
-  /** Absent only in the profile `recorded`. */
-  readonly store?: StoreProfile;
+  readonly store: StoreProfile;
   readonly features: Features;
   /** Drift of the nodes' clocks, at most, in parts per million; skew of their wall clocks. */
   readonly driftPpm: number;
@@ -167,11 +166,14 @@ export interface Profile {
   readonly restartUsMax: number;
 }
 
+/** A profile that has no message store yet. */
+export type LogProfile = Omit<Profile, 'store'>;
+
 const PROFILE_STREAM = 1;
 const LIMITS_STREAM = 71;
 
 /** The settings of a seed that all named profiles share. */
-export function themedProfile(seed: number): Profile {
+export function themedProfile(seed: number): LogProfile {
   const dice = new Dice(seed, PROFILE_STREAM);
   const profile = withSmallLimits(anyProfile(dice), new Dice(seed, LIMITS_STREAM));
   // What needs several unlikely things at once gets seeds of its own.
@@ -196,7 +198,7 @@ export function themedProfile(seed: number): Profile {
   }
 }
 
-function anyProfile(dice: Dice): Profile {
+function anyProfile(dice: Dice): LogProfile {
   const heartbeatMs = dice.pick([50, 100, 100]);
   const electionMs = heartbeatMs * dice.pick([2, 2, 3, 5, 10]);
   const latencyUs = dice.pick([100, 300, 1_000, 5_000]);
@@ -234,7 +236,7 @@ function anyProfile(dice: Dice): Profile {
 }
 
 /** Elections all the time, votes that arrive late, voters that die as they vote and are back at once. */
-function withElections(profile: Profile): Profile {
+function withElections(profile: LogProfile): LogProfile {
   const { heartbeatMs, network, disk } = profile;
   const electionMs = 2 * heartbeatMs;
   return {
@@ -254,7 +256,7 @@ function withElections(profile: Profile): Profile {
 }
 
 /** Many look for messages, also at leaders that slept while another took over. */
-function withReaders(profile: Profile): Profile {
+function withReaders(profile: LogProfile): LogProfile {
   const { heartbeatMs, workload, network } = profile;
   const electionMs = 5 * heartbeatMs;
   return {
@@ -284,7 +286,7 @@ function withReaders(profile: Profile): Profile {
 }
 
 /** Wall clocks jump and leaders change, but nobody has to start anew and forget the time. */
-function withClocks(profile: Profile): Profile {
+function withClocks(profile: LogProfile): LogProfile {
   const { electionMs, workload, disk } = profile;
   return {
     ...profile,
@@ -302,7 +304,7 @@ function withClocks(profile: Profile): Profile {
 }
 
 /** Members come and go, while leaders fall and links break. */
-function withMembers(profile: Profile, dice: Dice): Profile {
+function withMembers(profile: LogProfile, dice: Dice): LogProfile {
   const { electionMs } = profile;
   return {
     ...profile,
@@ -376,19 +378,19 @@ function limitsOf(dice: Dice): BrokerLimits {
 /** Mostly the log is cut as soon as it may be, so that whoever was away needs a snapshot. */
 function logLimitsOf(dice: Dice): LogLimits {
   if (dice.chance(0.25)) return LOG_LIMITS_DEFAULT;
-  return {
-    ...LOG_LIMITS_DEFAULT,
+  const start = {
     holdUs: dice.pick([0, 200_000]),
     holdBytesMax: dice.pick([1, 2_000]),
     trailBytesMin: dice.pick([0, 1_000]),
     startMoveUs: dice.pick([5_000, 50_000]),
-    sweepPauseUs: dice.pick([20_000, 200_000]),
-    stretchBytes: dice.pick([1, 2_000]),
-    sweepRecordsMax: dice.pick([1, 8, 1_000]),
-    purgeRecordsMax: dice.pick([1, 4]),
+  };
+  // Unused draws. Without them, every fixed seed would get other faults.
+  for (const bound of [2, 2, 3, 2]) dice.below(bound);
+  return {
+    ...LOG_LIMITS_DEFAULT,
+    ...start,
     settleUs: 300_000,
     coverBytesMin: 1,
-    reclaimBytesMin: 1_000,
     pieceUs: 100_000,
     finishUs: 200_000,
     retryUs: 20_000,

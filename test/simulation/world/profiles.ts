@@ -1,8 +1,7 @@
 // The named profiles, which `--profile` chooses from. Each turns a seed into the settings of a run.
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
-import { CLUSTER_VERSION_MAX, DEFAULT_TENANT } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
 import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
 import { ephemeralSettings } from '../ephemeral/settings.ts';
@@ -20,16 +19,18 @@ const STORE_STREAM = 73;
 const NEIGHBOURS_STREAM = 74;
 const UPGRADE_STREAM = 75;
 
+const CLUSTER_VERSION_MIN = 7;
+
 const MIXED_SAFETY_US_MIN = 6_000_000;
 
 /** Every profile. `current` is the default. */
 export const PROFILES = {
+  conversion,
   current,
   degraded,
   entities,
   ephemeral,
   impatient,
-  legacy,
   neighbours,
   plainSites,
   recorded,
@@ -92,7 +93,7 @@ function entities(seed: number): Profile {
     safetyUs: 3 * profile.safetyUs,
     faultEveryUs: 2 * profile.faultEveryUs,
     foundsInPeace: true,
-    store: { ...profile.store!, upgradeAtUs: 0 },
+    store: { ...profile.store, startAtUs: 0 },
   };
 }
 
@@ -142,7 +143,7 @@ function neighbours(seed: number): Profile {
     logLimits: LOG_LIMITS_DEFAULT,
     store: {
       limits: { ...STORE_LIMITS_DEFAULT, moveBytes: 1024 * 1024 },
-      upgradeAtUs: 0,
+      startAtUs: 0,
       packetCrashRate: 0,
       damageEveryUs: undefined,
     },
@@ -162,7 +163,7 @@ function neighbours(seed: number): Profile {
 function sites(seed: number): Profile {
   const profile = usual(seed);
   const { holdUs, holdBytesMax } = LOG_LIMITS_DEFAULT;
-  const limits = { ...profile.store!.limits, eraseWithinUs: STORE_LIMITS_DEFAULT.eraseWithinUs };
+  const limits = { ...profile.store.limits, eraseWithinUs: STORE_LIMITS_DEFAULT.eraseWithinUs };
   const omitted: readonly string[] = [...MEMBER_FAULT_KINDS, 'wipe', 'bitFlip', 'wallJump'];
   const change = (['switch', 'siteLost', 'linkLost'] as const)[seed % 3]!;
   return {
@@ -179,7 +180,7 @@ function sites(seed: number): Profile {
     ],
     workload: { ...profile.workload, clients: 1, thinkUs: 100_000 },
     logLimits: { ...profile.logLimits, holdUs, holdBytesMax },
-    store: { ...profile.store!, limits, upgradeAtUs: 0, damageEveryUs: undefined },
+    store: { ...profile.store, limits, startAtUs: 0, damageEveryUs: undefined },
   };
 }
 
@@ -188,16 +189,19 @@ function plainSites(seed: number): Profile {
   return { ...sites(seed), features: {} };
 }
 
-/** The members are upgraded from the last release. In a third of the seeds, theirs is the last one without jobs. */
+/** The members are upgraded from the last release. */
 function upgrade(seed: number): Profile {
   const profile = usual(seed, { mixed: true });
   const { nodes, spares, safetyUs } = profile;
   const dice = new Dice(seed, UPGRADE_STREAM);
-  const from = seed % 3 === 0 ? SINCE_VERSION.jobs - 1 : CLUSTER_VERSION_MAX - 1;
   const atUs = Array.from({ length: nodes + spares }, () =>
     Math.floor((safetyUs * dice.between(300, 700)) / 1000),
   );
-  return { ...profile, upgrade: { from, atUs }, store: { ...profile.store!, upgradeAtUs: 0 } };
+  return {
+    ...profile,
+    upgrade: { from: CLUSTER_VERSION_MIN, atUs },
+    store: { ...profile.store, startAtUs: 0 },
+  };
 }
 
 /** A leader steps down even if all disks have stalled. Some regression seeds failed under this rule. */
@@ -205,28 +209,18 @@ function impatient(seed: number): Profile {
   return { ...usual(seed), sharedStallTimeouts: 0 };
 }
 
-/** A cluster that is held at version 3, so its messages stay in the log's archive. */
-function legacy(seed: number): Profile {
-  const profile = seed % 5 === 2 ? powerCutsAfterSnapshots(usual(seed)) : usual(seed);
-  return {
-    ...profile,
-    features: {
-      ...profile.features,
-      topics: true,
-      compaction: false,
-      kafkaTransactions: false,
-      mixed: false,
-    },
-    store: { ...profile.store!, upgradeAtUs: Infinity },
-  };
+/** The messages stay in the log's records for most of the run, also in snapshots, and are then converted to segments. */
+function conversion(seed: number): Profile {
+  const always = { topics: true, mixed: false };
+  const profile =
+    seed % 5 === 2 ? powerCutsAfterSnapshots(usual(seed, always)) : usual(seed, always);
+  return { ...profile, store: { ...profile.store, startAtUs: 0.75 * profile.safetyUs } };
 }
 
-/**
- * The settings under which the oldest regression seeds failed: no message store, and optional clients only in high
- * seeds. Any change here gives those seeds other histories.
- */
+/** The settings under which the oldest regression seeds failed: only high seeds have optional clients. */
 function recorded(seed: number): Profile {
-  const profile = { ...themedProfile(seed), sharedStallTimeouts: 0 };
+  const themed = { ...themedProfile(seed), sharedStallTimeouts: 0 };
+  const profile = withSegments(themed, new Dice(seed, STORE_STREAM));
   if (seed < 1_000_000) return profile;
   const features = featuresOf(seed, profile.engineLimits);
   return {

@@ -8,7 +8,7 @@ import type { Profile } from './profile.ts';
 export function withRareFaults(profile: Profile, seed: number): Profile {
   const aim = AIMS[seed % 13];
   if (aim === undefined) return profile;
-  const store = { ...profile.store!, upgradeAtUs: 0, damageEveryUs: undefined };
+  const store = { ...profile.store, startAtUs: 0, damageEveryUs: undefined };
   return aim({ ...profile, store, foundsInPeace: true, electionMs: 3 * profile.heartbeatMs }, seed);
 }
 
@@ -22,13 +22,13 @@ const AIMS: Partial<Record<number, (profile: Profile, seed: number) => Profile>>
 
 /** Segments are damaged often, and the scrub finds that soon, so that many repairs meet a bad page of messages. */
 function damagedSegments(profile: Profile, seed: number): Profile {
-  const limits = { ...profile.store!.limits, scrubUs: 200_000, pageBytes: 4096, directoryRows: 16 };
+  const limits = { ...profile.store.limits, scrubUs: 200_000, pageBytes: 4096, directoryRows: 16 };
   // Repairs then meet members that have the entries in their logs only.
   const lateMoves = seed % 2 === 1 && { othersPollUs: profile.safetyUs / 2 };
   return {
     ...profile,
     disk: { ...profile.disk, crashRate: 0 },
-    store: { ...profile.store!, limits, ...lateMoves, damageEveryUs: profile.safetyUs / 60 },
+    store: { ...profile.store, limits, ...lateMoves, damageEveryUs: profile.safetyUs / 60 },
     faultWeights: [['transfer', 1]],
   };
 }

@@ -3,15 +3,15 @@
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
 import type { StoreLimits } from '@queen-ts/storage/internal';
 import type { Dice } from './dice.ts';
-import type { Profile } from './profile.ts';
+import type { LogProfile, Profile } from './profile.ts';
 
 /** The message store of a run, and its faults. */
 export interface StoreProfile {
   readonly limits: StoreLimits;
   /** Replaces the poll interval of all nodes but the first, which then moves entries to segments long before them. */
   readonly othersPollUs?: number;
-  /** Until this time the cluster stays at version 3. Then the store starts, and converts the archive. */
-  readonly upgradeAtUs: number;
+  /** No store starts before this time. Each then converts the records before its log's start, as after an upgrade. */
+  readonly startAtUs: number;
   /** Chance that the sender of a snapshot dies at a packet of its segments, and the same for the receiver. */
   readonly packetCrashRate: number;
   /** Mean time between two damaged segments; undefined if none is damaged. */
@@ -19,7 +19,7 @@ export interface StoreProfile {
 }
 
 /** Gives every node a message store. */
-export function withSegments(profile: Profile, dice: Dice): Profile {
+export function withSegments(profile: LogProfile, dice: Dice): Profile {
   const hasDamage = dice.chance(0.4);
   const limits = {
     ...STORE_LIMITS_DEFAULT,
@@ -38,7 +38,7 @@ export function withSegments(profile: Profile, dice: Dice): Profile {
   };
   const store = {
     limits,
-    upgradeAtUs: dice.chance(0.15) ? profile.safetyUs / 2 : 0,
+    startAtUs: dice.chance(0.15) ? profile.safetyUs / 2 : 0,
     packetCrashRate: dice.pick([0, 0.02, 0.08]),
     damageEveryUs: hasDamage ? profile.safetyUs / dice.pick([4, 16]) : undefined,
   };

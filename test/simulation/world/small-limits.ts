@@ -2,10 +2,10 @@
 // a simulation meet them all the time.
 
 import type { Dice } from './dice.ts';
-import type { Profile } from './profile.ts';
+import type { LogProfile } from './profile.ts';
 
 /** Each limit is lowered in some seeds. A quarter of the seeds keeps all defaults. */
-export function withSmallLimits(profile: Profile, dice: Dice): Profile {
+export function withSmallLimits(profile: LogProfile, dice: Dice): LogProfile {
   if (dice.chance(0.25)) return profile;
   const lowered = <T extends object>(limits: T, choices: { [K in keyof T]?: T[K][] }): T => {
     const chosen = Object.entries<unknown[] | undefined>(choices)

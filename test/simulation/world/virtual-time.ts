@@ -6,11 +6,6 @@ import { assert } from '@queen-ts/base';
 /** What an event stands for; all but `turn` and `fault` count in the events a second. */
 export type EventKind = 'message' | 'timer' | 'disk' | 'client' | 'turn' | 'fault';
 
-/** Without a full drain, chains of promises that are longer go on after the next event, in the same order in every run. */
-const MICROTASK_TURNS = 8;
-
-const SETTLED = Promise.resolve();
-
 /** One thing that will happen. */
 export interface SimEvent {
   readonly atUs: number;
@@ -32,12 +27,6 @@ export class VirtualTime {
   #eventCount = 0;
   #order = 0;
   #fingerprint = 0x811c9dc5;
-  readonly #drain: () => Promise<void>;
-
-  /** @param drainsFully false keeps the order of events on which the profile `recorded` relies. */
-  constructor({ drainsFully }: { readonly drainsFully: boolean }) {
-    this.#drain = drainsFully ? drainMicrotasks : runSomeMicrotasks;
-  }
 
   get nowUs(): number {
     return this.#nowUs;
@@ -77,7 +66,7 @@ export class VirtualTime {
     readonly isOver: () => boolean;
     readonly afterEvent: (nodeId: number) => void;
   }): Promise<void> {
-    await this.#drain();
+    await drainMicrotasks();
     while (!options.isOver()) {
       const event = this.#heap[0];
       if (event === undefined || event.atUs > options.untilUs) {
@@ -92,7 +81,7 @@ export class VirtualTime {
       this.#eventCount += 1;
       this.#mix(event);
       run();
-      await this.#drain();
+      await drainMicrotasks();
       options.afterEvent(event.nodeId);
     }
   }
@@ -138,10 +127,6 @@ export class VirtualTime {
 /** A tick that is queued from a microtask runs when no microtask is left. */
 function drainMicrotasks(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
-}
-
-async function runSomeMicrotasks(): Promise<void> {
-  for (let turn = 0; turn < MICROTASK_TURNS; turn += 1) await SETTLED;
 }
 
 function isBefore(a: SimEvent, b: SimEvent): boolean {

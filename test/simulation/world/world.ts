@@ -14,7 +14,6 @@ import { VirtualTime } from './virtual-time.ts';
 export type IncidentKind =
   | MixedEvent
   | 'budgetFilled'
-  | 'jobsAdopted'
   | 'upgradedUnderFaults'
   | EphemeralEvent
   | 'messageDropped'
@@ -26,7 +25,7 @@ export type IncidentKind =
   | 'writeTorn'
   | 'crashAtDisk'
   | 'logStartMoved'
-  | 'archivePurged'
+  | 'storeStartedLate'
   | 'prefixDropped'
   | 'readFromSegment'
   | 'readCompacted'
@@ -103,8 +102,7 @@ export class World {
     this.faults = source?.faults ?? new Map();
     this.seed = options.seed;
     this.profile = options.profile;
-    this.time =
-      source?.time ?? new VirtualTime({ drainsFully: options.profile.store !== undefined });
+    this.time = source?.time ?? new VirtualTime();
     this.isPeaceful = options.profile.foundsInPeace;
     this.trace = source
       ? {
