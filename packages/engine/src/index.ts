@@ -38,7 +38,6 @@ export type {
   LaggingCursor,
 } from './inspect/listings/groups.ts';
 export { readQueueLanes, readQueuePage, readQueues } from './inspect/listings/list-queues.ts';
-export { liveHead, liveRanges } from './legacy/archive/index.ts';
 export { readMaintenance } from './features/maintenance/queries.ts';
 export { readQuotaRefusals, readTenant, readTenants } from './features/quotas/queries.ts';
 export type { TenantView } from './features/quotas/queries.ts';

@@ -69,7 +69,6 @@ export type { LaneMark, TopicView } from './messaging/lanes/queries.ts';
 export { cacheableBytes, readLane } from './messaging/lanes/read.ts';
 export type { LaneRead, LaneRequest, LaneSlice } from './messaging/lanes/read.ts';
 export { findByTimestamp, findHighestTimestamp } from './messaging/lanes/timestamps.ts';
-export { liveHeadInSteps, liveRangesInSteps } from './legacy/archive/index.ts';
 export { describeWork, Quarantine } from './state/quarantine.ts';
 export type { SetAside, WorkPath } from './state/quarantine.ts';
 export { readMissingNamespace, readOptionConflict } from './inspect/option-conflicts.ts';

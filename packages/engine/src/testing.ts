@@ -12,7 +12,7 @@ export { dump } from './testing/dump.ts';
 export { checkTotals } from './testing/full-count.ts';
 export { laneRecords, recordsOf } from './testing/lanes.ts';
 export type { LaneRecord } from './testing/lanes.ts';
-export { liveRanges } from './legacy/archive/index.ts';
+export { liveRanges } from './testing/live-ranges.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';
 export { FEATURES } from './features.ts';
 export { Copies } from './messaging/routing/copies.ts';

@@ -1,4 +1,4 @@
-// Dead data can be purged only once both checkpoints are newer than its release. Under load, log
+// Dead data can be deleted only once both checkpoints are newer than its release. Under load, log
 // growth triggers checkpoints anyway. On a quiet node they are requested here, if they would free
 // enough space.
 
@@ -24,7 +24,7 @@ export class Coverage {
 
   constructor(parts: CoverageParts) {
     this.#parts = parts;
-    // A replay counts only data that died after the newest checkpoint. The upkeep of messages finds
+    // A replay counts only data that died after the newest checkpoint. The message store finds
     // older dead data, once a copy of that checkpoint has let the log start advance to it.
     const { checkpoints, clock } = parts;
     const index = checkpoints.newest?.index ?? 0;

@@ -1,10 +1,7 @@
 // Limits of log compaction and snapshot transfer.
 
-import { ARCHIVE_LIMITS_DEFAULT } from '../legacy/archive/index.ts';
-import type { ArchiveLimits } from '../legacy/archive/index.ts';
-
 /** How much of the log is retained, and how snapshots are sent. */
-export interface LogLimits extends ArchiveLimits {
+export interface LogLimits {
   /**
    * Entries stay in the log this long (µs) after their local commit, for an absent member
    * (`QUEEN_RAFT_PURGE_HOLD_S`). A cluster of one does not hold them.
@@ -41,7 +38,6 @@ export interface LogLimits extends ArchiveLimits {
 
 /** The limits that apply unless settings override them. */
 export const LOG_LIMITS_DEFAULT: LogLimits = {
-  ...ARCHIVE_LIMITS_DEFAULT,
   holdUs: 600_000_000,
   holdBytesMax: 1024 * 1024 * 1024,
   trailBytesMin: 64 * 1024 * 1024,

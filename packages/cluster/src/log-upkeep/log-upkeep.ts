@@ -1,8 +1,9 @@
-// Log maintenance: it compacts the log, runs the upkeep of retained messages, and
+// Log maintenance: it compacts the log, runs the message store, and
 // sends snapshots to members that are too far behind for the log.
 
 import type { Rng } from '@queen-ts/base';
-import type { StoreHost, StoreStatus } from '@queen-ts/base/internal';
+import type { MessageStore, StoreHost, StoreStatus } from '@queen-ts/base/internal';
+import type { Engine } from '@queen-ts/engine';
 import type {
   Entry,
   LogStore,
@@ -12,7 +13,7 @@ import type {
   SnapshotStore,
 } from '@queen-ts/raft';
 import type { CheckpointJob } from '../checkpoint/checkpoint-job.ts';
-import type { ArchiveCounters } from '../legacy/archive/index.ts';
+import { keepsArchive } from '../legacy/archive/index.ts';
 import type { VersionGate } from '../node/version-gate.ts';
 import type { Leadership } from '../replication/leadership.ts';
 import { Coverage } from './coverage.ts';
@@ -20,8 +21,6 @@ import { HeldEntries } from './held-entries.ts';
 import type { HoldStatus } from './held-entries.ts';
 import type { LogLimits } from './limits.ts';
 import { LogStart } from './log-start.ts';
-import type { JudgedState } from './message-upkeep.ts';
-import { RetainedMessages } from './retained-messages.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import type { SnapshotProgress, SnapshotRequester } from './snapshot-sender.ts';
@@ -36,6 +35,12 @@ export interface SnapshotParts {
   readonly request: SnapshotRequester;
   readonly askStore?: StoreHost['ask'] | undefined;
   readonly versions: VersionGate;
+}
+
+/** A state that includes exactly the log entries up to `index`. */
+interface JudgedState {
+  readonly engine: Engine;
+  readonly index: number;
 }
 
 /** Dependencies of a {@link LogUpkeep}. */
@@ -53,7 +58,7 @@ export interface LogUpkeepParts extends StoreHostParts {
 }
 
 /** Figures for the metrics. */
-export interface LogUpkeepCounters extends ArchiveCounters {
+export interface LogUpkeepCounters {
   /** First index that is not compacted. */
   readonly logFirstIndex: number;
   readonly snapshotsSending: number;
@@ -69,15 +74,18 @@ export interface LogUpkeepCounters extends ArchiveCounters {
   readonly holds?: readonly HoldStatus[];
 }
 
-/** Runs the compaction, purging and snapshots of one node's log. */
+/** Runs the compaction, the message store and the snapshots of one node's log. */
 export class LogUpkeep {
   readonly holds: HeldEntries;
   readonly #parts: LogUpkeepParts;
   readonly #start: LogStart;
   readonly #coverage: Coverage;
-  readonly #messages: RetainedMessages;
   readonly #sender: SnapshotSender | undefined;
   readonly #receiver: SnapshotReceiver | undefined;
+  /** Undefined while the message store is not running. */
+  #store: MessageStore | undefined;
+  /** An index whose state allows the store to run. */
+  #storeIndex: number | undefined;
   #committedIndex: number;
   /** The state's `releasedBytes` at the last poll. */
   #releasedBytes = 0;
@@ -96,11 +104,6 @@ export class LogUpkeep {
     this.#committedIndex = committedIndex;
     this.#start = new LogStart({ ...parts, hasPeers, heldIndex, sharedIndex }, committedIndex);
     this.#coverage = new Coverage({ ...parts, cover: (index) => parts.checkpointJob.cover(index) });
-    this.#messages = new RetainedMessages({
-      ...parts,
-      coverage: this.#coverage,
-      storeHost: this.#storeHost(),
-    });
     if (snapshots === undefined) return;
     this.#sender = new SnapshotSender({
       ...parts,
@@ -132,7 +135,6 @@ export class LogUpkeep {
     const sent = this.#sender?.counters;
     return {
       logFirstIndex: this.#parts.log.firstIndex,
-      ...this.#messages.legacyCounters,
       snapshotsSending: sent?.running ?? 0,
       snapshotsSentTotal: sent?.finishedTotal ?? 0,
       snapshotsFailedTotal: sent?.failedTotal ?? 0,
@@ -143,11 +145,6 @@ export class LogUpkeep {
       store: this.#parts.log.messages?.status(),
       holds: this.holds.list(),
     };
-  }
-
-  /** Starts the upkeep of retained messages. */
-  start(): void {
-    if (!this.#isStopped) this.#messages.start();
   }
 
   /** Records a committed entry. Call it for every entry, in order. */
@@ -168,9 +165,10 @@ export class LogUpkeep {
       this.#coverage.addDeadBytes(Math.max(0, releasedBytes - this.#releasedBytes), state.index);
       this.#releasedBytes = releasedBytes;
     }
-    if (state !== undefined) this.#messages.poll(state);
     this.#coverage.poll(this.#committedIndex);
-    if (!this.#isInstalling) this.#start.poll();
+    if (this.#isInstalling) return;
+    if (state !== undefined) this.#startStore(state);
+    this.#start.poll();
   }
 
   /** Sends the snapshot that Raft requests for a member. */
@@ -196,7 +194,7 @@ export class LogUpkeep {
 
   /** Call it when the state was discarded: that state may never have been committed. */
   stateLost(): void {
-    this.#messages.reset();
+    this.#storeIndex = undefined;
   }
 
   /** Serves a peer's snapshot call. */
@@ -209,7 +207,9 @@ export class LogUpkeep {
   /** Resolves when no maintenance is using the log, so that a snapshot can replace it. */
   async beforeInstall(): Promise<void> {
     this.#isInstalling = true;
-    await Promise.all([this.#sender?.stop(), this.#messages.pause(), this.#start.settled()]);
+    const store = this.#store;
+    this.#store = this.#storeIndex = undefined;
+    await Promise.all([this.#sender?.stop(), store?.stop(), this.#start.settled()]);
   }
 
   /** Resumes maintenance after a snapshot has replaced the log. */
@@ -218,7 +218,6 @@ export class LogUpkeep {
     this.#start.replaced(index);
     this.#isInstalling = false;
     await this.#receiver?.installed();
-    this.start();
   }
 
   /** Stops all maintenance; resolves when none is running. */
@@ -226,6 +225,16 @@ export class LogUpkeep {
     this.#isStopped = true;
     await this.beforeInstall();
     await this.#receiver?.stop();
+  }
+
+  /** Starts the message store once a state that allows it is committed and on this disk. */
+  #startStore({ engine, index }: JudgedState): void {
+    if (this.#store !== undefined || keepsArchive(engine)) return;
+    const { log, raft } = this.#parts;
+    this.#storeIndex ??= index;
+    if (raft.status.durableCommitIndex < this.#storeIndex) return;
+    this.#store = log.messages;
+    this.#store?.start(this.#storeHost());
   }
 
   #storeHost(): StoreHost {

@@ -109,7 +109,6 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     const voters = votersOf(membership);
     if (voters.length === 1 && voters[0] === id) raft.campaign();
     this.#tick();
-    this.maintenance.log.start();
     // The identity is committed with the entries that were in flight when it appeared. Later ones must
     // not be awaited: a leader that gets forwarded requests may always have one.
     let seen: ClusterIdentity | undefined;

@@ -21,16 +21,13 @@ const SHORT = {
   settleUs: 200_000,
   coverBytesMin: 1000,
   startMoveUs: 10_000,
-  sweepPauseUs: 50_000,
-  stretchBytes: 1000,
-  reclaimBytesMin: 1000,
   sendBytesPerSecond: 10_000_000,
 };
 export const FOREVER = { deadlineUs: Infinity };
 
 /** A cluster with a compacted topic `t` and a queue `q`, whose partitions keep messages for a second. */
-export async function startTopicCluster(hold?: number) {
-  const cluster = await TestCluster.start(EAGER, SHORT, hold);
+export async function startTopicCluster() {
+  const cluster = await TestCluster.start(EAGER, SHORT);
   const ids = new UuidMinter(cluster.time, new SeededRng(1));
   const send = (command: WriteCommand) => cluster.leader().broker.submit(command, FOREVER);
   const settle = async <T>(promise: Promise<T>) =>

@@ -4,7 +4,7 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { describe, expect, test, vi } from 'vitest';
 import { EngineRestorer } from '../engine-restorer.ts';
 import { FEATURES } from '../features.ts';
-import { liveRanges } from '../legacy/archive/index.ts';
+import { liveRanges } from '../testing/live-ranges.ts';
 import { dump, EngineDriver } from '../testing.ts';
 import { FeatureSet } from './feature-set.ts';
 

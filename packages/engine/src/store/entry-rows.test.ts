@@ -1,6 +1,6 @@
 import { ROW, RowList } from '@queen-ts/base/internal';
 import { expect, test, vi } from 'vitest';
-import { liveHead } from '../legacy/archive/index.ts';
+import { liveHead } from '../testing/live-ranges.ts';
 import { completed } from '../state/view.ts';
 import { EngineDriver } from '../testing/driver.ts';
 import { collectRows } from './entry-rows.ts';

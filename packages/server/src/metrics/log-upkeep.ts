@@ -3,14 +3,12 @@
 import type { Broker, LogUpkeepCounters } from '@queen-ts/cluster';
 import type { Registry } from 'prom-client';
 import { counter, gauge, labelledCounter } from '../monitoring/families.ts';
-import { addLegacyMetrics } from './legacy/index.ts';
 
 export function addLogUpkeep(registry: Registry, broker: Broker): void {
   const log = (): LogUpkeepCounters => broker.status().log;
   gauge(registry, 'queen_raft_log_first_index', 'First entry that is not compacted.', () => {
     return log().logFirstIndex;
   });
-  addLegacyMetrics(registry, log);
   labelledCounter(registry, 'queen_raft_snapshots_total', {
     help: 'Snapshots sent, failed and installed.',
     label: 'outcome',

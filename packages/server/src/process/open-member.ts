@@ -305,7 +305,6 @@ export function memberOptions(
       holdUs: config.purgeHoldSeconds * 1_000_000,
       holdBytesMax: config.purgeHoldBytes,
       trailBytesMin: config.checkpointEveryBytes,
-      reclaimBytesMin: Math.min(config.checkpointEveryBytes, LOG_LIMITS_DEFAULT.reclaimBytesMin),
     },
     electionMs: config.electionTimeoutMs,
     heartbeatMs: config.heartbeatMs,

@@ -131,9 +131,6 @@ export class FakeBroker implements Broker {
       },
       log: {
         logFirstIndex: 5,
-        purgedRecordsTotal: 3,
-        purgedBytesTotal: 900,
-        reclaimsTotal: 2,
         snapshotsSending: 1,
         snapshotsSentTotal: 8,
         snapshotsFailedTotal: 7,

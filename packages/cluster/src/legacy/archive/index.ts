@@ -1,6 +1,13 @@
-// The upkeep of the archive, in which cluster versions 1 to 3 keep retained messages (ADR 0009).
+// Up to cluster version 3, retained messages stayed in the records before the log's start: the archive (ADR 0009).
 
-export { ArchiveSweeper } from './archive-sweeper.ts';
-export type { ArchiveCounters, ArchiveSweeperParts } from './archive-sweeper.ts';
-export { ARCHIVE_LIMITS_DEFAULT } from './limits.ts';
-export type { ArchiveLimits } from './limits.ts';
+import type { Engine } from '@queen-ts/engine';
+
+const SEGMENTS_VERSION = 4;
+
+/**
+ * Whether the archive must stay as it is. A member of the last release purges the records under such a state, and
+ * expects no segments in its snapshot.
+ */
+export function keepsArchive({ clusterVersion }: Engine): boolean {
+  return clusterVersion < SEGMENTS_VERSION;
+}

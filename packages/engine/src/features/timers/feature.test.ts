@@ -6,7 +6,7 @@ import { EFFECT, EntryHeadReader, nextStep, SEALING } from '@queen-ts/protocol';
 import { singleEffects } from '@queen-ts/protocol/internal';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
-import { liveRanges } from '../../legacy/archive/index.ts';
+import { liveRanges } from '../../testing/live-ranges.ts';
 import { dump, EngineDriver } from '../../testing.ts';
 import { Timers } from './state.ts';
 

@@ -10,7 +10,7 @@ import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 import { laneRecords } from '../../testing/lanes.ts';
-import { liveHead, liveRanges } from '../../legacy/archive/index.ts';
+import { liveHead, liveRanges } from '../../testing/live-ranges.ts';
 
 const TENANT = '00000000-0000-0000-0000-0000000000aa';
 const COMPLETED = { retentionEnabled: true, completedRetentionSeconds: 10 };

@@ -5,7 +5,7 @@ import { singleEffects } from '@queen-ts/protocol/internal';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
 import { checkTotals, EngineDriver } from '../../testing.ts';
-import { liveHead, liveRanges } from '../../legacy/archive/index.ts';
+import { liveHead, liveRanges } from '../../testing/live-ranges.ts';
 
 const spread = (count, id, queue = 'q') =>
   Array.from({ length: count }, (_, i) => ({ queue, partition: `p${i}`, id, data: i }));

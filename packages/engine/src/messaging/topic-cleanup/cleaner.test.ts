@@ -15,7 +15,7 @@ import { dump } from '../../testing/dump.ts';
 import { laneRecords } from '../../testing/lanes.ts';
 import { topicOf } from '../lanes/queries.ts';
 import { findByTimestamp, findHighestTimestamp } from '../lanes/timestamps.ts';
-import { liveRanges } from '../../legacy/archive/index.ts';
+import { liveRanges } from '../../testing/live-ranges.ts';
 
 const COMPACT = { 'cleanup.policy': 'compact' };
 const sizeOf = (ranges) => ranges.reduce((sum, it) => sum + it.toExclusive - it.from, 0);

@@ -1,7 +1,7 @@
-import { InvariantError } from '@queen-ts/base';
+import { CodecError } from '@queen-ts/base';
 import { describe, expect, test } from 'vitest';
-import { EngineDriver } from '../../testing.ts';
-import { liveRanges } from './liveness.ts';
+import { EngineDriver } from '../testing.ts';
+import { liveRanges } from '../testing/live-ranges.ts';
 
 /** The ranges of an entry as both engines see them. */
 function live(driver: EngineDriver, position: number): { from: number; toExclusive: number }[] {
@@ -78,6 +78,6 @@ describe('liveness', () => {
     driver.push({ queue: 'q' });
     const { index, head } = driver.entries[newest(driver)]!;
     const cut = { index, head: head.subarray(0, head.length - 1) };
-    expect(() => liveRanges(driver.engine.state, cut)).toThrow(InvariantError);
+    expect(() => liveRanges(driver.engine.state, cut)).toThrow(CodecError);
   });
 });
