@@ -1,6 +1,6 @@
 // The readers of the archive and of its purge bitmaps, on logs that a release has purged. Nothing here writes those formats.
 
-import { rm } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogStore } from '@queen-ts/raft';
 import { openDataDirectory } from '@queen-ts/storage';
@@ -19,9 +19,7 @@ import { unpack } from './frozen/tar.ts';
 import { LAST_WITH_OLD_WRITERS, recordingsOf } from './releases.ts';
 
 it.each(ARCHIVES)('reads a %s archive, also after a snapshot has copied it', async (name) => {
-  const folder = await makeDataDir();
-  onTestFinished(() => rm(folder, { recursive: true }));
-  await unpack(join(recordingsOf(LAST_WITH_OLD_WRITERS), 'migration.archives.tar.gz'), folder);
+  const folder = await unpacked();
   const source = await open(join(folder, name));
   expectArchive(source.log);
   const tail = { from: LAST_ARCHIVED + 1, toExclusive: LAST_INDEX + 1, maxBytes: Infinity };
@@ -29,15 +27,63 @@ it.each(ARCHIVES)('reads a %s archive, also after a snapshot has copied it', asy
     [LAST_ARCHIVED + 1, LAST_INDEX].map((index) => hex(entryAt(index).payload)),
   );
 
-  const target = await open(join(folder, 'copy'));
-  await target.directory.version.raise(source.directory.version.current);
-  const outgoing = (await source.directory.snapshots.open())!;
-  const incoming = await target.directory.snapshots.receive();
+  expectArchive(await copyOf(source.directory, join(folder, 'copy')));
+});
+
+it.each(ARCHIVES)(
+  'a backup of a %s archive leaves out more, but nothing that it should keep',
+  async (name) => {
+    const folder = await unpacked();
+    const { directory } = await open(join(folder, name));
+    // A record that was purged in chunks still has the head that names its purged ranges.
+    const purged = name === 'plain' ? [{ from: 140_000, toExclusive: 140_010 }] : [];
+    const keep = ({ index, head }: { index: number; head: Uint8Array }) => {
+      const kept = KEPT.get(index)!;
+      return { head, kept: index > 1 && index < LAST_ARCHIVED ? [...kept, ...purged] : kept };
+    };
+    const filter = { lastIndex: LAST_ARCHIVED, isLive: () => true, keep };
+    const log = await copyOf(directory, join(folder, 'copy'), filter);
+    expectArchive(log);
+    expect(() => log.payload({ index: 3, from: 6000, toExclusive: 6010 })).toThrow(
+      expect.objectContaining({ code: 'LOG_COMPACTED' }),
+    );
+  },
+);
+
+it('refuses an archive in which a page of the purge map was changed', async () => {
+  const path = join(await unpacked(), 'packed');
+  const table = join(path, 'log', '000011.ldb');
+  const bytes = await readFile(table);
+  // The first page's key ends with chunk 65,535 and the number 0.
+  const at = bytes.indexOf(Buffer.from('ffff0000000000000000', 'hex'));
+  expect(at).toBeGreaterThan(0);
+  bytes[at + 30]! ^= 1;
+  await writeFile(table, bytes);
+  await expect(open(path)).rejects.toMatchObject({ code: 'CORRUPTION' });
+});
+
+async function unpacked(): Promise<string> {
+  const folder = await makeDataDir();
+  onTestFinished(() => rm(folder, { recursive: true }));
+  await unpack(join(recordingsOf(LAST_WITH_OLD_WRITERS), 'migration.archives.tar.gz'), folder);
+  return folder;
+}
+
+/** Installs a snapshot of `source` in a new directory. */
+async function copyOf(
+  source: DataDirectory,
+  path: string,
+  filter?: Parameters<DataDirectory['snapshots']['open']>[1],
+): Promise<LogStore> {
+  const { directory, log } = await open(path);
+  await directory.version.raise(source.version.current);
+  const outgoing = (await source.snapshots.open(undefined, filter))!;
+  const incoming = await directory.snapshots.receive();
   for (let piece; (piece = await outgoing.next());) await incoming.accept(piece);
   await outgoing.close();
-  await target.log.install!((await incoming.finish()).position);
-  expectArchive(target.log);
-});
+  await log.install!((await incoming.finish()).position);
+  return log;
+}
 
 async function open(path: string): Promise<{ directory: DataDirectory; log: LogStore }> {
   const directory = await openDataDirectory(directoryOptions(path) as DataDirectoryOptions);

@@ -35,12 +35,6 @@ export type { NodeId } from './node-id.ts';
 export { RaftNode } from './node.ts';
 export type { RaftLimits, RaftNodeOptions } from './options.ts';
 export type {
-  ArchivedRecord,
-  LogArchive,
-  PurgedRecord,
-  RecordSizes,
-} from './legacy/archive/index.ts';
-export type {
   Entry,
   EntryType,
   HardState,

@@ -3,7 +3,6 @@
 
 import type { MessageStore, StoredRange } from '@queen-ts/base/internal';
 import type { CompactedRecord, Entry } from './entry.ts';
-import type { LogArchive } from './legacy/archive/index.ts';
 import type { NodeId } from './node-id.ts';
 
 export type { CompactedRecord, Entry, EntryType, PayloadRange } from './entry.ts';
@@ -40,7 +39,7 @@ export interface LogReader {
   /**
    * Returns bytes [from, toExclusive) of one entry's payload, without reading the rest of it where
    * the store can. The caller must not mutate them. Entries below `firstIndex` can be read, too, where
-   * the store retains them; throws LOG_COMPACTED for bytes that were purged.
+   * the store retains them; throws LOG_COMPACTED for bytes that were deleted.
    */
   payload(range: StoredRange): Uint8Array;
 }
@@ -92,8 +91,6 @@ export interface LogStore extends LogReader {
   nextCompacted?(from: number, toExclusive: number): CompactedRecord | undefined;
   /** Where retained messages are kept. `install` replaces it with another one. */
   readonly messages?: MessageStore | undefined;
-  /** Keeps them instead, up to cluster version 3. Only code in `legacy/` uses it. */
-  readonly archive?: LogArchive;
   /** Present if the store has a thread of its own. */
   readonly coldReader?: ColdReader | undefined;
   /** Closes the store; later calls throw. Idempotent. */

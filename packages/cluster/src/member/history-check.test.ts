@@ -108,7 +108,7 @@ test.each([
     const { log } = cluster.disks.get(id);
     const purged = entriesOf(log).filter(({ index }) => index > keptUpTo);
     log.compactNow(lastIndex);
-    log.purgeNow(purged.map(({ index }) => ({ index, kept: [] })));
+    log.purgeNow(purged.map(({ index }) => index));
     await start(cluster, 1, survivor);
     await cluster.time.pass(5_000_000);
     expect(cluster.failures).toEqual([expect.any(HistoryConflictError)]);

@@ -1,18 +1,9 @@
 // A LogStore in memory. Writes become durable only when synced, so a crash can lose the rest; the
-// synchronous half (`begin`, `sync`) lets a test decide when, the asynchronous half is the port. Its
-// archive is exact to the byte: only the ranges that a purge kept can be read.
+// synchronous half (`begin`, `sync`) lets a test decide when, the asynchronous half is the port.
 
 import { assert } from '@queen-ts/base';
-import type { ArchivedRecord, LogArchive, PurgedRecord } from '../legacy/archive/index.ts';
-import type { Entry, LogStore, PayloadRange } from '../ports.ts';
+import type { CompactedRecord, Entry, LogStore } from '../ports.ts';
 import { MemoryStoreError } from './memory-store-error.ts';
-
-/** An archived entry and the payload ranges that are kept. */
-export interface KeptEntry {
-  readonly entry: Entry;
-  /** `undefined`: all of it. */
-  readonly kept: readonly PayloadRange[] | undefined;
-}
 
 /** What one store holds: entries after a base that stands for everything compacted or installed. */
 interface Image {
@@ -20,7 +11,7 @@ interface Image {
   baseTerm: number;
   entries: Entry[];
   /** What is left of the entries up to the base, ascending by index. */
-  archive: Map<number, KeptEntry>;
+  compacted: Map<number, Entry>;
 }
 
 /** The messages of a snapshot. */
@@ -29,7 +20,7 @@ export interface RetainedData {
   readonly packets: readonly Uint8Array[];
   readonly movedIndex: number;
   /** The later entries. */
-  readonly records: readonly KeptEntry[];
+  readonly records: readonly Entry[];
 }
 
 /** What a received snapshot installs. */
@@ -49,32 +40,10 @@ export class MemoryLogStore implements LogStore {
   #closed = false;
   protected staged: StagedInstall | undefined;
   #onDurable: (() => void) | undefined;
-  #purgedBytesTotal = 0;
-  #reclaimedBytesTotal = 0;
-  /** Whether archived records come with their sizes, as from a store that rewrites them. */
-  isRewriting = false;
-  readonly archive: LogArchive = {
-    next: (from, toExclusive) => this.nextCompacted(from, toExclusive),
-    purge: async (records) => {
-      this.#checkWritable();
-      await Promise.resolve();
-      return this.purgeNow(records);
-    },
-    reclaim: () => {
-      this.#reclaimedBytesTotal = this.#purgedBytesTotal;
-      return Promise.resolve(true);
-    },
-    unreclaimedBytes: () => this.#purgedBytesTotal - this.#reclaimedBytesTotal,
-  };
 
   constructor() {
-    this.#live = { baseIndex: 0, baseTerm: 0, entries: [], archive: new Map() };
+    this.#live = { baseIndex: 0, baseTerm: 0, entries: [], compacted: new Map() };
     this.#durable = copyOf(this.#live);
-  }
-
-  /** Bytes of heads and payloads that were purged. */
-  get purgedBytesTotal(): number {
-    return this.#purgedBytesTotal;
   }
 
   get firstIndex(): number {
@@ -111,12 +80,9 @@ export class MemoryLogStore implements LogStore {
     this.#checkOpen();
     const { index, from, toExclusive } = range;
     if (index > this.#live.baseIndex) return this.#at(index).payload.subarray(from, toExclusive);
-    const archived = this.#live.archive.get(index);
-    const isKept = archived?.kept?.some((it) => it.from <= from && it.toExclusive >= toExclusive);
-    if (archived !== undefined && isKept !== false) {
-      return archived.entry.payload.subarray(from, toExclusive);
-    }
-    throw new MemoryStoreError('LOG_COMPACTED', `payload of ${index} was purged`);
+    const entry = this.#live.compacted.get(index);
+    if (entry === undefined) throw new MemoryStoreError('LOG_COMPACTED', `${index} was deleted`);
+    return entry.payload.subarray(from, toExclusive);
   }
 
   async append(entries: readonly Entry[]): Promise<void> {
@@ -178,8 +144,8 @@ export class MemoryLogStore implements LogStore {
       staged === undefined || (staged.index === baseIndex && staged.term === baseTerm),
       () => `install of ${baseIndex}, staged is ${staged?.index}`,
     );
-    const archive = new Map(staged?.records.map((kept) => [kept.entry.index, kept]));
-    this.#live = { baseIndex, baseTerm, entries: [], archive };
+    const compacted = new Map(staged?.records.map((entry) => [entry.index, entry]));
+    this.#live = { baseIndex, baseTerm, entries: [], compacted };
     this.#onDurable = staged?.onDurable;
   }
 
@@ -192,10 +158,9 @@ export class MemoryLogStore implements LogStore {
   }
 
   /** Everything up to `lastIndex` that is left, ascending. */
-  keptUpTo(lastIndex: number): KeptEntry[] {
-    const { archive, entries } = this.#live;
-    const retained = entries.map((entry) => ({ entry, kept: undefined }));
-    return [...archive.values(), ...retained].filter(({ entry }) => entry.index <= lastIndex);
+  keptUpTo(lastIndex: number): Entry[] {
+    const { compacted, entries } = this.#live;
+    return [...compacted.values(), ...entries].filter(({ index }) => index <= lastIndex);
   }
 
   /** What a snapshot of the state at `stateIndex` takes from this log, which has no message store. */
@@ -203,12 +168,12 @@ export class MemoryLogStore implements LogStore {
     return Promise.resolve({ movedIndex: 0, packets: [], records: this.keptUpTo(stateIndex) });
   }
 
-  /** The first entry in [from, toExclusive) of which anything is left, before or after the log's start. */
-  nextKept(from: number, toExclusive: number): KeptEntry | undefined {
-    const { archive, baseIndex } = this.#live;
+  /** The first entry in [from, toExclusive) that is left, before or after the log's start. */
+  nextKept(from: number, toExclusive: number): Entry | undefined {
+    const { compacted, baseIndex } = this.#live;
     for (let index = from; index < toExclusive; index++) {
-      if (index > baseIndex) return { entry: this.#at(index), kept: undefined };
-      if (archive.has(index)) return archive.get(index);
+      if (index > baseIndex) return this.#at(index);
+      if (compacted.has(index)) return compacted.get(index);
     }
     return undefined;
   }
@@ -216,30 +181,14 @@ export class MemoryLogStore implements LogStore {
   /** Durably deletes the compacted entries up to `lastIndex`. */
   dropNow(lastIndex: number): void {
     assert(lastIndex <= this.#durable.baseIndex, () => `drop of ${lastIndex}, which is in the log`);
-    for (const { archive } of [this.#live, this.#durable]) {
-      for (const index of archive.keys()) if (index <= lastIndex) archive.delete(index);
+    for (const { compacted } of [this.#live, this.#durable]) {
+      for (const index of compacted.keys()) if (index <= lastIndex) compacted.delete(index);
     }
   }
 
-  /** Purges at once; a crash may bring it back until the next sync. */
-  purgeNow(records: readonly PurgedRecord[]): number {
-    this.#checkWritable();
-    const { archive, baseIndex } = this.#live;
-    let purgedBytes = 0;
-    for (const { index, kept, head } of records) {
-      const found = archive.get(index);
-      assert(
-        found !== undefined && index <= baseIndex,
-        () => `purge of ${index}, archived up to ${baseIndex}`,
-      );
-      const entry = { ...found.entry, head: head ?? found.entry.head };
-      const left = kept.length === 0 ? undefined : { entry, kept };
-      if (left === undefined) archive.delete(index);
-      else archive.set(index, left);
-      purgedBytes += sizeOf(found) - (left === undefined ? 0 : sizeOf(left));
-    }
-    this.#purgedBytesTotal += purgedBytes;
-    return purgedBytes;
+  /** Deletes single compacted entries, as an older release did. A crash brings them back until the next sync. */
+  purgeNow(indexes: readonly number[]): void {
+    for (const index of indexes) this.#live.compacted.delete(index);
   }
 
   /** Compacts at once, in the durable image too. */
@@ -252,7 +201,7 @@ export class MemoryLogStore implements LogStore {
       assert(dropCount <= image.entries.length, () => `compact to ${toIndex} beyond durable`);
       if (dropCount === 0) continue;
       for (const entry of image.entries.splice(0, dropCount)) {
-        image.archive.set(entry.index, { entry, kept: undefined });
+        image.compacted.set(entry.index, entry);
       }
       image.baseIndex = toIndex;
       image.baseTerm = baseTerm;
@@ -272,14 +221,11 @@ export class MemoryLogStore implements LogStore {
     return survivor;
   }
 
-  nextCompacted(from: number, toExclusive: number): ArchivedRecord | undefined {
+  nextCompacted(from: number, toExclusive: number): CompactedRecord | undefined {
     this.#checkOpen();
-    for (const left of this.#live.archive.values()) {
-      const { index, type, head, payload } = left.entry;
-      if (index < from || index >= toExclusive) continue;
-      const record = { index, type, head, payloadBytes: payload.length };
-      const sizes = { keptBytes: sizeOf(left) - head.length, storedBytes: sizeOf(left) };
-      return this.isRewriting ? { ...record, sizes, isRewritten: left.kept !== undefined } : record;
+    for (const { index, type, head, payload } of this.#live.compacted.values()) {
+      if (index >= from && index < toExclusive)
+        return { index, type, head, payloadBytes: payload.length };
     }
     return undefined;
   }
@@ -307,11 +253,5 @@ export class MemoryLogStore implements LogStore {
 }
 
 function copyOf(image: Image): Image {
-  return { ...image, entries: [...image.entries], archive: new Map(image.archive) };
-}
-
-function sizeOf({ entry, kept }: KeptEntry): number {
-  const { head, payload } = entry;
-  if (kept === undefined) return head.length + payload.length;
-  return kept.reduce((sum, { from, toExclusive }) => sum + toExclusive - from, head.length);
+  return { ...image, entries: [...image.entries], compacted: new Map(image.compacted) };
 }

@@ -2,7 +2,7 @@
 // real one, chained by a hash, so that lost, damaged and reordered pieces are noticed here, too.
 
 import { assert, ByteReader, ByteWriter, CodecError, hash32 } from '@queen-ts/base';
-import type { Entry, EntryType, PayloadRange } from '../ports.ts';
+import type { Entry, EntryType } from '../ports.ts';
 import type {
   IncomingSnapshot,
   OutgoingSnapshot,
@@ -11,7 +11,7 @@ import type {
 } from '../snapshots.ts';
 import { SNAPSHOT_PIECE_BYTES_MAX } from '../snapshots.ts';
 import type { MemoryCheckpointStore, StoredCheckpoint } from './memory-checkpoint-store.ts';
-import type { KeptEntry, MemoryLogStore, RetainedData } from './memory-log-store.ts';
+import type { MemoryLogStore, RetainedData } from './memory-log-store.ts';
 import { MemoryStoreError } from './memory-store-error.ts';
 
 const TYPES: readonly EntryType[] = ['command', 'noop', 'membership'];
@@ -146,17 +146,12 @@ function encode({ stored, movedIndex, packets, records }: Content): Uint8Array {
   writer.varint(packets.length);
   for (const packet of packets) writeBytes(writer, packet);
   writer.varint(records.length);
-  for (const { entry, kept } of records) {
+  for (const entry of records) {
     writer.uint53(entry.index);
     writer.uint53(entry.term);
     writer.u8(TYPES.indexOf(entry.type));
     writeBytes(writer, entry.head);
     writeBytes(writer, entry.payload);
-    writer.varint(kept === undefined ? 0 : 1 + kept.length);
-    for (const { from, toExclusive } of kept ?? []) {
-      writer.varint(from);
-      writer.varint(toExclusive);
-    }
   }
   return writer.written().slice();
 }
@@ -172,7 +167,7 @@ function decode(bytes: Uint8Array): Content {
     const pieces = listOf(reader.varint(), () => readBytes(reader));
     const movedIndex = reader.uint53();
     const packets = listOf(reader.varint(), () => readBytes(reader));
-    const records = listOf(reader.varint(), () => readKept(reader));
+    const records = listOf(reader.varint(), () => readEntry(reader));
     reader.expectEnd();
     return { stored: { meta, term, pieces }, movedIndex, packets, records };
   } catch (error) {
@@ -181,19 +176,12 @@ function decode(bytes: Uint8Array): Content {
   }
 }
 
-function readKept(reader: ByteReader): KeptEntry {
+function readEntry(reader: ByteReader): Entry {
   const index = reader.uint53();
   const term = reader.uint53();
   const type = TYPES[reader.u8()];
   if (type === undefined) throw new CodecError(`entry ${index} is of no known type`);
-  const entry: Entry = { index, term, type, head: readBytes(reader), payload: readBytes(reader) };
-  const count = reader.varint();
-  if (count === 0) return { entry, kept: undefined };
-  const kept: PayloadRange[] = listOf(count - 1, () => {
-    const from = reader.varint();
-    return { from, toExclusive: reader.varint() };
-  });
-  return { entry, kept };
+  return { index, term, type, head: readBytes(reader), payload: readBytes(reader) };
 }
 
 function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {

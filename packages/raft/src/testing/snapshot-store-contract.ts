@@ -54,13 +54,11 @@ export function describeSnapshotStoreContract(
       expect([target.log.firstIndex, target.log.lastIndex, target.log.term(9)]).toEqual([9, 9, 5]);
     });
 
-    it('gives out the same, whatever is appended, purged and superseded meanwhile', async () => {
+    it('gives out the same, whatever is appended, compacted and superseded meanwhile', async () => {
       await fillSource(source);
       const outgoing = await source.snapshots.open();
       await source.log.append(range(12, 15).map((index) => entryOf(index, 4)));
       await source.log.compact?.(8);
-      const dead = [1, 4, 5, 6, 7, 8].map((index) => ({ index, kept: [] }));
-      await source.log.archive?.purge(dead);
       for (const index of [12, 13, 14]) await checkpoint(source, index);
       const pieces = await readPieces(outgoing);
       await receive(target, pieces);
@@ -135,15 +133,11 @@ export function describeSnapshotStoreContract(
   });
 }
 
-/** Entries 1 to 11, of which 2 and 3 are purged but for a part of 3; checkpoints at 6 and 8. */
+/** Entries 1 to 11, compacted up to 5; checkpoints at 6 and 8. */
 async function fillSource(source: SnapshotFixture): Promise<void> {
   await source.log.append(range(1, 12).map((index) => entryOf(index, index < 6 ? 1 : 3)));
   await checkpoint(source, 6);
   await source.log.compact?.(5);
-  await source.log.archive?.purge([
-    { index: 2, kept: [] },
-    { index: 3, kept: [{ from: 100, toExclusive: 200 }] },
-  ]);
   await checkpoint(source, 8);
 }
 
@@ -184,18 +178,15 @@ async function expectInstalled(target: SnapshotFixture): Promise<void> {
   expect([log.firstIndex, log.lastIndex]).toEqual([9, 8]);
   expect([log.term(8), log.term(7), log.term(9)]).toEqual([3, undefined, undefined]);
   expect(await stateOf(target)).toBe('state at 8');
-  for (const index of [1, 4, 5, 6, 7, 8]) expect(payloadOf(log, index)).toBe(textOf(index));
-  const part = { index: 3, from: 100, toExclusive: 200 };
-  expect(Buffer.from(log.payload(part)).toString()).toBe(textOf(3).slice(100, 200));
-  expect(() => payloadOf(log, 2)).toThrow(expect.objectContaining({ code: 'LOG_COMPACTED' }));
+  for (const index of range(1, 9)) expect(payloadOf(log, index)).toBe(textOf(index));
   const found: number[] = [];
   for (let from = 1; from < 9;) {
-    const record = log.archive?.next(from, 9);
+    const record = log.nextCompacted?.(from, 9);
     if (record === undefined) break;
     found.push(record.index);
     from = record.index + 1;
   }
-  expect(found).toEqual([1, 3, 4, 5, 6, 7, 8]);
+  expect(found).toEqual(range(1, 9));
 }
 
 async function stateOf({ checkpoints }: SnapshotFixture): Promise<string> {

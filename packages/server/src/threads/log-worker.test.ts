@@ -12,7 +12,6 @@ test("the log thread compresses no record that holds a payload sealed with the n
   const options = { path, nodeId: 1, rng: new SeededRng(1), schedule: () => () => {} };
   const directory = await openDataDirectory(options);
   onTestFinished(() => directory.close().then(() => rm(path, { recursive: true })));
-  await directory.version.raise(2);
   const keyIds = keyIdsOf({ encryptionKey: new Uint8Array(32).fill(7) });
   const log = await directory.openLog({ thread: { start: () => startThread('log', keyIds) } });
 
@@ -20,8 +19,8 @@ test("the log thread compresses no record that holds a payload sealed with the n
   payloads[1].set(keyIds[0], 9000);
   const entry = { term: 1, type: 'command', head: new Uint8Array(0) };
   await log.append(payloads.map((payload, i) => ({ ...entry, index: i + 1, payload })));
-  await log.compact(2);
-  const [plain, sealed] = [1, 2].map((index) => log.archive.next(index, 3).sizes.storedBytes);
+  const { reader } = log.view();
+  const [plain, sealed] = [1, 2].map((index) => reader.header(index).packing.storedBytes);
   expect(plain).toBeLessThan(1000);
   expect(sealed).toBeGreaterThan(20_000);
 });

@@ -8,6 +8,7 @@ import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { VERIFYING } from '../checkpoint/checkpoint-reader.ts';
+import { purge } from '../testing/old-records.ts';
 import { appendTo, checkpointAt, openAsStart } from '../testing/snapshot-nodes.ts';
 import { CheckedBackup } from './backup-check.ts';
 import { BackupEncoder } from './backup-file.ts';
@@ -19,11 +20,14 @@ let folder: string;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'queen-backup-'));
-  const node = await openAsStart(join(folder, 'data'));
-  await appendTo(node, 30);
-  await checkpointAt(node, 30);
-  await node.log.compact!(20);
-  await node.log.archive!.purge([2, 3, 17].map((index) => ({ index, kept: [] })));
+  const path = join(folder, 'data');
+  const old = await openAsStart(path);
+  await appendTo(old, 30);
+  await checkpointAt(old, 30);
+  await old.log.compact!(20);
+  await old.directory.close();
+  await purge(path, new Map([2, 3, 17].map((index) => [index, []])));
+  const node = await openAsStart(path);
   const snapshot = (await node.directory.snapshots.open(4096))!;
   for (let piece = await snapshot.next(); piece; piece = await snapshot.next()) pieces.push(piece);
   await snapshot.close();

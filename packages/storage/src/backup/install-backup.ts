@@ -1,8 +1,8 @@
 // Puts the snapshot of a backup into a new data directory, the way a member installs one from its leader.
 
-import { SEGMENTS_VERSION } from '../directory/data-directory.ts';
 import type { DataDirectory } from '../directory/data-directory.ts';
 import { StorageError } from '../errors.ts';
+import { hasArchive } from '../legacy/archive/index.ts';
 import { LevelLogStore } from '../log/log-store.ts';
 import type { BackupManifest } from './backup-file.ts';
 import type { BackupReader } from './backup-reader.ts';
@@ -24,7 +24,7 @@ export async function installBackup(
     const { position } = await incoming.finish();
     await directory.hardState.save({ term: position.term, votedFor: 0, commitIndex: 0 });
     await log.install?.(position);
-    if (manifest.dataVersion >= SEGMENTS_VERSION && log instanceof LevelLogStore)
+    if (!hasArchive(manifest.dataVersion) && log instanceof LevelLogStore)
       await log.messages?.markRestored();
   } catch (error) {
     await incoming.abandon();

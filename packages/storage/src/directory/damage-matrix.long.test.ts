@@ -27,6 +27,7 @@ import {
   readAll,
   sameEntry,
 } from '../testing/fixtures.ts';
+import { appendOld, purge } from '../testing/old-records.ts';
 import { fillSegments, readSegments, STORE_DAMAGES } from '../testing/segment-image.ts';
 
 const MATRIX_FILE = new URL('../../../../docs/internals/format/damage-matrix.md', import.meta.url)
@@ -40,8 +41,8 @@ const ARCHIVED_TO = 60;
 const PURGED = { from: 5, toExclusive: 41 };
 /** Every image is that of an upgraded node: its records are plain before this one, and packed from it on. */
 const PACKED_FROM = 50;
-/** Cluster version 3 keeps the records, but marks the directory. The log does not look into blocks or effects. */
-const VERSION_3_FROM = 110;
+/** Before this one, packed records have small slices. */
+const LARGE_SLICES_FROM = 60;
 /** Archived records, plain and packed, that were rewritten with only some ranges of their payload. */
 const SPARSE = { from: 45, toExclusive: 56 };
 
@@ -217,7 +218,7 @@ async function fill(
 ): Promise<void> {
   const manual = new ManualSchedule();
   const { directory, log } = await openBoth(path, {
-    version: 1,
+    thread: undefined,
     nodeId: options.nodeId,
     schedule: manual.schedule,
     writeBufferBytes: WRITE_BUFFER_BYTES,
@@ -225,9 +226,8 @@ async function fill(
   await directory.hardState.save({ term: 2, votedFor: 0, commitIndex: 0 });
   await directory.hardState.save(VOTE);
   for (const entry of options.entries) {
-    if (entry.index === PACKED_FROM) await directory.version.raise(2);
-    if (entry.index === VERSION_3_FROM) await directory.version.raise(3);
-    await log.append([entry]);
+    if (entry.index >= LARGE_SLICES_FROM) await log.append([entry]);
+    else await appendOld(log, entry.index < PACKED_FROM ? 'plain' : 'smallSlices', [entry]);
   }
   manual.runAll();
   await vi.waitUntil(
@@ -238,19 +238,15 @@ async function fill(
   const { copyTo, nodeId } = options;
   if (copyTo !== undefined) await vi.waitUntil(() => copyLive(path, copyTo), 60_000);
   if (options.hasCheckpoints === true) await writeCheckpoints(directory, nodeId);
-  if (options.isArchived === true) await archive(log, options.entries);
+  if (options.isArchived === true) await log.compact?.(ARCHIVED_TO);
   await directory.close();
+  if (options.isArchived !== true) return;
+  const purged = options.entries.filter(({ index }) => isPurged(index) || isSparse(index));
+  await purge(path, new Map(purged.map((it) => [it.index, isPurged(it.index) ? [] : keptOf(it)])));
 }
 
-/** Moves the log's start, purges, and lets LevelDB rewrite the archive. */
-async function archive(log: LogStore, appended: readonly Entry[]): Promise<void> {
-  await log.compact?.(ARCHIVED_TO);
-  const { from, toExclusive } = PURGED;
-  const indexes = Array.from({ length: toExclusive - from }, (_, i) => from + i);
-  await log.archive?.purge(indexes.map((index) => ({ index, kept: [] })));
-  const sparse = appended.filter(({ index }) => isSparse(index));
-  await log.archive?.purge(sparse.map((entry) => ({ index: entry.index, kept: keptOf(entry) })));
-  expect(await log.archive?.reclaim()).toBe(true);
+function isPurged(index: number): boolean {
+  return index >= PURGED.from && index < PURGED.toExclusive;
 }
 
 function isSparse(index: number): boolean {
@@ -366,7 +362,7 @@ async function readOnThread({ coldReader }: LogStore): Promise<void> {
 function readArchive(log: LogStore): number[] {
   const found: number[] = [];
   for (let from = 1; from < log.firstIndex;) {
-    const record = log.archive?.next(from, log.firstIndex);
+    const record = log.nextCompacted?.(from, log.firstIndex);
     if (record === undefined) break;
     const { index, type, head, payloadBytes, isRewritten } = record;
     const entry = entries[index - 1]!;
@@ -385,7 +381,7 @@ function readArchive(log: LogStore): number[] {
 
 function expectedArchive(start: number): number[] {
   const indexes = Array.from({ length: start }, (_, i) => i + 1);
-  return indexes.filter((index) => index < PURGED.from || index >= PURGED.toExclusive);
+  return indexes.filter((index) => !isPurged(index));
 }
 
 async function useDirectory<T>(

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import type { NodeId } from '@queen-ts/raft';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
+import { DIRECTORY_VERSION_MAX } from './identity.ts';
 import { openDataDirectory } from './data-directory.ts';
 import { StorageError, type StorageErrorCode } from '../errors.ts';
 import {
@@ -54,7 +55,7 @@ describe('openDataDirectory', () => {
   }
 
   it('creates a directory with a readable identity and opens it again with the same one', async () => {
-    const first = await openBoth(path, { version: 1, seed: 5 });
+    const first = await openBoth(path, { seed: 5 });
     const { identity } = first.directory;
     expect([first.directory.isNew, first.directory.hardState.incarnation]).toEqual([
       true,
@@ -65,7 +66,7 @@ describe('openDataDirectory', () => {
     await first.directory.close();
     expect(JSON.parse(await readFile(join(path, 'identity.json'), 'utf8'))).toMatchObject({
       format: 'queen-ts data directory',
-      version: 1,
+      version: DIRECTORY_VERSION_MAX,
       ...identity,
     });
     expect((await readdir(path)).toSorted()).toEqual([

@@ -68,12 +68,6 @@ import { SpillFile } from './spill-file.ts';
 /** Default bound on the entries kept in memory, in bytes. */
 export const ENTRY_CACHE_BYTES = 67_108_864;
 
-/** From this directory version on, the log is written as packed records. */
-const PACKING_VERSION = 2;
-
-/** The directory version from which payloads move to segments. */
-export const SEGMENTS_VERSION = 4;
-
 const CREATING_FILE = 'creating';
 const SPILL_FILE = 'spill';
 const LOG_START: LogStart = { index: 0, term: 0, checksum: 0 };
@@ -305,8 +299,6 @@ export class DataDirectory {
       writeBufferBytes: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
       cacheBytes: options.cacheBytes ?? ENTRY_CACHE_BYTES,
       packer: new Packer({
-        isEnabled: () => this.version.current >= PACKING_VERSION,
-        hasSegments: () => this.version.current >= SEGMENTS_VERSION,
         blocksOf: options.blocksOf,
         isSealed: options.isSealed ?? (() => false),
       }),

@@ -7,7 +7,7 @@ import { logKey } from './keys.ts';
 import type { LogKey } from './keys.ts';
 import type { LogDatabase, LogWrite } from './log-database.ts';
 import type { Packer, PushCompressed } from './packing/packer.ts';
-import { encodeRecord, payloadChunk } from './record.ts';
+import { encodeRecord } from './record.ts';
 
 /** What one append writes. */
 export interface AppendBatch {
@@ -16,10 +16,6 @@ export interface AppendBatch {
   readonly entries: readonly Entry[];
   /** Checksum of the record before the first entry. */
   readonly previousChecksum: number;
-  /** Whether the directory may hold packed records. */
-  readonly isPacked: boolean;
-  /** See `PackingPolicy.hasSegments`. */
-  readonly hasSegments: boolean;
 }
 
 interface Writer {
@@ -42,9 +38,7 @@ export async function writeAppendBatch(
 ): Promise<number> {
   const { packer } = writer;
   const compressions = batch.entries.map((entry, i) =>
-    batch.isPacked && packer.isForPool(entry)
-      ? (prepared[i] ?? packer.compressPooled(entry, batch.hasSegments))
-      : undefined,
+    packer.isForPool(entry) ? (prepared[i] ?? packer.compressPooled(entry)) : undefined,
   );
   try {
     return await writeInOrder(writer, batch, compressions);
@@ -56,7 +50,7 @@ export async function writeAppendBatch(
 
 async function writeInOrder(
   { db, packer }: Writer,
-  { truncated, entries, previousChecksum, isPacked, hasSegments }: AppendBatch,
+  { truncated, entries, previousChecksum }: AppendBatch,
   compressions: Compressions,
 ): Promise<number> {
   const operations: LogWrite[] = [];
@@ -76,18 +70,10 @@ async function writeInOrder(
         () => undefined,
       );
     }
-    const { header, chunk0 } = encodeRecord(entry, checksum);
+    const { header } = encodeRecord(entry, checksum);
     checksum = header.checksum;
-    if (isPacked) {
-      if (compression) (await compression)(operations, header);
-      else packer.pushEntry(operations, header, entry, hasSegments);
-      continue;
-    }
-    operations.push({ type: 'put', key: logKey(entry.index, 0), value: chunk0 });
-    for (let chunk = 1; chunk <= header.payloadChecksums.length; chunk++) {
-      const value = payloadChunk(entry.payload, chunk);
-      operations.push({ type: 'put', key: logKey(entry.index, chunk), value });
-    }
+    if (compression) (await compression)(operations, header);
+    else packer.pushEntry(operations, header, entry);
   }
   if (writing !== undefined) await writing;
   await db.batch(operations, { sync: true });

@@ -18,9 +18,6 @@ import {
   withTemporaryDirectory,
 } from '../testing/fixtures.ts';
 
-import { keptRanges, ROUNDS, sparseEntryOf } from '../testing/sparse-entries.ts';
-
-const REWRITING_PROCESS = new URL('../testing/rewriting-process.ts', import.meta.url).pathname;
 const APPENDING_PROCESS = new URL('../testing/appending-process.ts', import.meta.url).pathname;
 const ROUND_COUNT = 4;
 
@@ -45,35 +42,6 @@ describe('a killed process', () => {
         model = found;
       }
       expect(model.length).toBeGreaterThan(100);
-    });
-  }, 240_000);
-
-  it('leaves everything that is kept behind, at whatever point of a rewrite', async () => {
-    await withTemporaryDirectory(async (root) => {
-      const path = join(root, 'data');
-      for (let round = 1; round <= ROUND_COUNT; round++) {
-        const child = start([REWRITING_PROCESS, path], round);
-        const exited = once(child, 'exit');
-        const acknowledged: number[] = [];
-        for await (const line of createInterface({ input: child.stdout })) {
-          // Later in the purges from round to round.
-          if (acknowledged.push(Number(line)) === 3)
-            setTimeout(() => child.kill('SIGKILL'), round * 9);
-        }
-        await exited;
-        const { directory, log } = await openBoth(path, { cacheBytes: 0, version: 2 });
-        expect(log.lastIndex).toBeGreaterThanOrEqual(acknowledged.at(-1)!);
-        for (let index = 1; index <= log.lastIndex; index++) {
-          const { payload } = sparseEntryOf(index);
-          const isWhole = keptRanges(index, ROUNDS).every(({ from, toExclusive }) =>
-            Buffer.from(log.payload({ index, from, toExclusive })).equals(
-              payload.subarray(from, toExclusive),
-            ),
-          );
-          expect(isWhole, `record ${index}`).toBe(true);
-        }
-        await directory.close();
-      }
     });
   }, 240_000);
 });

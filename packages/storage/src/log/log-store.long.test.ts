@@ -38,8 +38,6 @@ const OWNER = { nodeId: NODE_ID, incarnation: 5 };
 for (const options of [
   { cacheBytes: ENTRY_CACHE_BYTES },
   { cacheBytes: 0 },
-  { cacheBytes: 0, version: 1 },
-  { cacheBytes: 0, version: 2 },
   { cacheBytes: 0, thread: THREAD },
 ]) {
   describeLogStoreContract(`LevelDB, ${JSON.stringify(options)}`, async () => {
@@ -124,7 +122,7 @@ describe('LevelLogStore', () => {
     const reader = new RecordReader(db, path);
     const last = { index: 0, checksum: 0 };
     const guard = new TableGuard({ tables: [], latch, schedule: neverSchedule });
-    const packer = new Packer({ isEnabled: () => false, isSealed: () => false });
+    const packer = new Packer({ isSealed: () => false });
     return new LevelLogStore({
       path,
       db,
@@ -297,45 +295,17 @@ describe('LevelLogStore', () => {
     });
   });
 
-  it('moves the start in the durable file before anything may be purged, beside an append', async () => {
+  it('moves the start in the durable file before anything may be deleted, beside an append', async () => {
     const store = storeWith(1_000_000);
     await store.append(entriesOf(1, 11, { payloadBytes: 70_000 }));
     const compacting = store.compact(4);
     expect([store.firstIndex, store.term(4), store.term(3)]).toEqual([5, 1, undefined]);
-    expect([bound.start.index, store.archive.next(1, 5)]).toEqual([0, undefined]);
-    await expect(store.archive.purge([{ index: 4, kept: [] }])).rejects.toThrow(InvariantError);
+    expect([bound.start.index, store.nextCompacted(1, 5)]).toEqual([0, undefined]);
     await Promise.all([compacting, store.append([entryOf({ index: 11 })]), store.compact(6)]);
-    expect([bound.start.index, store.archive.next(1, 7)?.index]).toEqual([6, 1]);
+    expect([bound.start.index, store.nextCompacted(1, 7)?.index]).toEqual([6, 1]);
     expect(db.values.size).toBe(10 * 3 + 2);
-    await store.archive.purge([{ index: 4, kept: [] }]);
-    expect(db.values.size).toBe(9 * 3 + 2 + 1);
     await store.close();
     expect([bound.start.index, bound.written.index]).toEqual([6, 11]);
-  });
-
-  it('marks what it purges in the batch that deletes it, and is poisoned when that fails', async () => {
-    const store = storeWith(0);
-    await store.append(entriesOf(1, 4, { payloadBytes: 200_000 }));
-    await store.compact(2);
-    const kept = [{ from: 70_000, toExclusive: 70_001 }];
-    const freedBytes = await store.archive.purge([{ index: 1, kept }]);
-    expect(freedBytes).toBe(200_000 - 65_536);
-    const { operations, sync } = db.batches[1] ?? { operations: [], sync: true };
-    expect([operations.map(({ type }) => type), sync]).toEqual([
-      ['del', 'del', 'del', 'put'],
-      true,
-    ]);
-    expect(store.payload({ index: 1, ...kept[0]! }).length).toBe(1);
-    expect(() => store.payload({ index: 1, from: 0, toExclusive: 1 })).toThrow(
-      expect.objectContaining({ code: 'LOG_COMPACTED' }),
-    );
-    // What is purged is no damage: the store goes on.
-    await store.append([entryOf({ index: 4 })]);
-    db.failure = new Error('EIO: i/o error');
-    const poisoned = { code: 'STORAGE_FAILED', cause: db.failure };
-    await expect(store.archive.purge([{ index: 2, kept: [] }])).rejects.toMatchObject(poisoned);
-    await expect(store.append([entryOf({ index: 5 })])).rejects.toMatchObject(poisoned);
-    await store.close();
   });
 
   it('compacts nothing that is not durable', async () => {

@@ -5,7 +5,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { StoredRange } from '@queen-ts/base/internal';
-import type { Entry, LogArchive, LogPosition, LogStore } from '@queen-ts/raft';
+import type { Entry, LogPosition, LogStore } from '@queen-ts/raft';
 import type { ColdReader, CompactedRecord } from '@queen-ts/raft/internal';
 
 import { writeAppendBatch } from './append-batch.ts';
@@ -17,7 +17,6 @@ import type { EntryCache } from './entry-cache.ts';
 import { StorageError } from '../errors.ts';
 import type { FailureLatch } from '../failure-latch.ts';
 import type { LogKey } from './keys.ts';
-import { LevelLogArchive } from '../legacy/archive/index.ts';
 import type { LogDatabase } from './log-database.ts';
 import { LogView } from './log-view.ts';
 import type { Packer } from './packing/packer.ts';
@@ -59,7 +58,6 @@ export interface LogInstaller {
 export class LevelLogStore implements LogStore, ColdReader {
   readonly #installer: LogInstaller | undefined;
   #log: RecoveredLog;
-  #archive: LevelLogArchive;
   #start: LogStart;
   #lastIndex: number;
   /** The last record that is durable and that the append in flight does not replace. */
@@ -78,14 +76,9 @@ export class LevelLogStore implements LogStore, ColdReader {
     this.#installer = installer;
     this.#log = log;
     this.#start = log.bound.start;
-    this.#archive = new LevelLogArchive(log);
     this.#lastIndex = log.last.index;
     this.#durable = log.last;
     log.guard.start();
-  }
-
-  get archive(): LogArchive {
-    return this.#archive;
   }
 
   get messages(): SegmentStore | undefined {
@@ -150,7 +143,7 @@ export class LevelLogStore implements LogStore, ColdReader {
   nextCompacted(from: number, toExclusive: number): CompactedRecord | undefined {
     this.#checkOpen();
     const end = Math.min(toExclusive, this.#log.gate.startIndex + 1);
-    return this.#verified((reader) => reader.nextKept(from, end))?.record;
+    return this.#verified((reader) => reader.nextKept(from, end));
   }
 
   borrow(range: StoredRange): Uint8Array | undefined {
@@ -182,10 +175,8 @@ export class LevelLogStore implements LogStore, ColdReader {
   }
 
   prepare(entries: readonly Entry[]): void {
-    const { thread, packer } = this.#log;
     // Otherwise these entries would be compressed before those of the append that is about to begin.
-    if (!this.#hasWriteBegun || !packer.isEnabled) return;
-    thread?.prepare(entries, packer.hasSegments);
+    if (this.#hasWriteBegun) this.#log.thread?.prepare(entries);
   }
 
   async compact(toIndex: number): Promise<void> {
@@ -221,11 +212,10 @@ export class LevelLogStore implements LogStore, ColdReader {
   }
 
   /** Opens a view of the committed records. Closing the log closes any view that is still open. */
-  async view(): Promise<LogView> {
+  view(): LogView {
     this.#checkOpen();
     const view: LogView = new LogView(this.#log, () => this.#log.gate.views.delete(view));
     this.#log.gate.views.add(view);
-    await this.#archive.purged();
     return view;
   }
 
@@ -235,14 +225,12 @@ export class LevelLogStore implements LogStore, ColdReader {
   }
 
   async #write(entries: readonly Entry[]): Promise<void> {
-    const { latch, bound, cache, packer, thread, gate } = this.#log;
+    const { latch, bound, cache, thread, gate } = this.#log;
     const before = this.#pointBefore(entries);
     const batch: AppendBatch = {
       truncated: this.#keysAfter(before.index),
       entries,
       previousChecksum: before.checksum,
-      isPacked: packer.isEnabled,
-      hasSegments: packer.hasSegments,
     };
     this.#replaceSuffix(before.index, entries);
     this.#writing = entries;
@@ -369,7 +357,6 @@ export class LevelLogStore implements LogStore, ColdReader {
     );
     this.#log = log;
     this.#start = start;
-    this.#archive = new LevelLogArchive(log);
     this.#lastIndex = log.last.index;
     this.#durable = log.last;
     log.guard.start();
@@ -385,7 +372,6 @@ export class LevelLogStore implements LogStore, ColdReader {
     // The callers of `append` and `compact` get any failure; here the calls only have to finish.
     await this.#appending?.catch(() => undefined);
     await this.#compacting.catch(() => undefined);
-    await this.#archive.close();
     for (const view of this.#log.gate.views) view.close();
     await this.#log.messages?.close();
     await guard.close();

@@ -8,7 +8,7 @@ import type { Entry } from '@queen-ts/raft';
 import type { CompactedRecord } from '@queen-ts/raft/internal';
 
 import { ChunkCache } from './chunk-cache.ts';
-import { corruption, describeError, isDamage, StorageError } from '../errors.ts';
+import { corruption, describeError, StorageError } from '../errors.ts';
 import { decodeHoles } from '../legacy/purge-bitmaps/index.ts';
 import {
   HOLES_CHUNK,
@@ -86,7 +86,7 @@ export class RecordReader {
     this.#slices = new SliceCache(options.cacheBytes ?? SLICE_CACHE_BYTES);
   }
 
-  /** Evicts the records in [from, toExclusive) from the caches, after a truncation or purge. */
+  /** Evicts the records in [from, toExclusive) from the caches, after a truncation or deletion. */
   forget(from: number, toExclusive: number): void {
     this.#chunks.forget(from, toExclusive);
     this.#slices.forget(from, toExclusive);
@@ -125,16 +125,13 @@ export class RecordReader {
   }
 
   /** The first record in [from, toExclusive) that was not deleted. Throws CORRUPTION. */
-  nextKept(
-    from: number,
-    toExclusive: number,
-  ): { readonly record: CompactedRecord; readonly header: RecordHeader } | undefined {
+  nextKept(from: number, toExclusive: number): CompactedRecord | undefined {
     const index = this.purges.nextKept(from, toExclusive);
     if (index === undefined) return undefined;
     const { header, head } = this.record(index);
     const { type, payloadBytes, packing } = header;
     const isRewritten = packing?.slices !== undefined;
-    return { record: { index, type, head, payloadBytes, isRewritten }, header };
+    return { index, type, head, payloadBytes, isRewritten };
   }
 
   /** The whole entry of `record`. Throws CORRUPTION. */
@@ -165,10 +162,10 @@ export class RecordReader {
   /** Bytes [from, toExclusive) of the payload at `index`, from the caches if possible. Throws as {@link header}. */
   range(index: number, from: number, toExclusive: number): Uint8Array {
     const isSmall = from < toExclusive && toExclusive - from <= SMALL_SLICE_BYTES;
-    if (!isSmall) return this.#rangeByHeader(index, from, toExclusive);
+    if (!isSmall) return this.payload(this.header(index), from, toExclusive);
     const small = this.#smallRange(index, from, toExclusive);
     if (small !== undefined) return small;
-    const bytes = this.#rangeByHeader(index, from, toExclusive);
+    const bytes = this.payload(this.header(index), from, toExclusive);
     for (let at = from; at < toExclusive; at = endOfSlice(at)) this.#keepAround(index, at);
     return bytes;
   }
@@ -232,22 +229,6 @@ export class RecordReader {
     const end = endOfSlice(at % PAYLOAD_CHUNK_BYTES);
     const bytes = large.bytes.subarray(end - SMALL_SLICE_BYTES, end);
     this.#slices.add(index, Math.floor(at / SMALL_SLICE_BYTES), { bytes, runs: undefined });
-  }
-
-  /**
-   * Reads via the header. Retries once if a purge on another thread rewrote the record meanwhile.
-   */
-  #rangeByHeader(index: number, from: number, toExclusive: number): Uint8Array {
-    const header = this.header(index);
-    try {
-      return this.payload(header, from, toExclusive);
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      this.forget(index, index + 1);
-      const current = this.header(index);
-      if (current.packing?.storedChecksum === header.packing?.storedChecksum) throw error;
-      return this.payload(current, from, toExclusive);
-    }
   }
 
   /** Reads one slice; `undefined` if the record is sparse and does not keep that slice. */

@@ -12,6 +12,7 @@ import { logKey } from './keys.ts';
 import { Level } from './leveldb/level.ts';
 import { encodeRecord } from './record.ts';
 import { entriesOf, entryOf, ManualSchedule, openBoth, sameEntry } from '../testing/fixtures.ts';
+import { appendOld, purge } from '../testing/old-records.ts';
 
 const CHUNKED = 5;
 
@@ -24,9 +25,9 @@ describe('recovery', () => {
     entries = entriesOf(1, 11, { term: 3 });
     entries[CHUNKED - 1] = entryOf({ index: CHUNKED, term: 3, payloadBytes: 150_000 });
     // The tests forge plain records.
-    const { directory, log } = await openBoth(path, { version: 1 });
+    const { directory, log } = await openBoth(path, { thread: undefined });
     await directory.hardState.save({ term: 3, votedFor: 1 as NodeId, commitIndex: 0 });
-    await log.append(entries);
+    await appendOld(log, 'plain', entries);
     await directory.close();
   });
 
@@ -157,8 +158,8 @@ describe('recovery', () => {
   it('archives what lies before the start of the log, but accepts no hole after it', async () => {
     const opened = await openBoth(path);
     await opened.log.compact?.(6);
-    await opened.log.archive?.purge([{ index: 2, kept: [] }]);
     await opened.directory.close();
+    await purge(path, new Map([[2, []]]));
     await edit((level) => level.clear({ gte: logKey(3, 0), lt: logKey(4, 0) }));
     const again = await openBoth(path);
     expect([again.log.firstIndex, again.log.lastIndex, again.log.term(6)]).toEqual([7, 10, 3]);
@@ -166,7 +167,7 @@ describe('recovery', () => {
     expect(read(1)().length).toBe(1);
     expect(read(2)).toThrow(expect.objectContaining({ code: 'LOG_COMPACTED' }));
     // A record that nobody purged is missing: damage, which ends all writing.
-    expect(() => again.log.archive?.next(2, 7)).toThrow('record 3 chunk 0: missing');
+    expect(() => again.log.nextCompacted?.(2, 7)).toThrow('record 3 chunk 0: missing');
     await expect(again.log.append(entriesOf(11, 12, { term: 3 }))).rejects.toMatchObject({
       code: 'STORAGE_FAILED',
     });

@@ -14,7 +14,7 @@ import type { LogWrite } from '../log/log-database.ts';
 import type { LogView } from '../log/log-view.ts';
 import { mergeRanges } from '../log/packing/packer.ts';
 import { PurgeMap } from '../log/purge-map.ts';
-import { chunksOf } from '../legacy/archive/index.ts';
+import { touchesHole } from '../legacy/purge-bitmaps/index.ts';
 import type { RecordHeader } from '../log/record-fields.ts';
 import { payloadChunksOf } from '../log/record.ts';
 import type { Held } from '../messages/transfer/catch-up.ts';
@@ -190,7 +190,7 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
     if (value !== undefined) yield frameValue(key, value);
   }
 
-  /** Yields the values of the record as a purge would rewrite it. */
+  /** Yields the values of the record with only its kept parts. */
   *#sparseValues(
     header: RecordHeader,
     { head, kept }: ReturnType<RecordFilter['keep']>,
@@ -198,10 +198,7 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
   ): Generator<Uint8Array> {
     const { reader, packer } = this.#view;
     // Skip ranges in purged chunks: they stopped being needed long before the checkpoint.
-    const present =
-      holes.size === 0
-        ? kept
-        : kept.filter((range) => ![...chunksOf(header, [range])].some((chunk) => holes.has(chunk)));
+    const present = kept.filter((range) => !touchesHole(holes, range));
     const ranges = mergeRanges(present).map(({ from, toExclusive }) => {
       return { from, bytes: reader.payload(header, from, toExclusive) };
     });

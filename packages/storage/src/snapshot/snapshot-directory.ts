@@ -30,7 +30,7 @@ export interface SnapshotDirectoryOptions extends Pick<IncomingOptions, 'onTooLa
 /** The operations that are available once the log is open. */
 export interface OpenedLog {
   /** Opens a view of the committed records. */
-  readonly view: () => Promise<LogView>;
+  readonly view: () => LogView;
   readonly messages: () => SegmentStore;
   readonly termAt: (index: number) => number | undefined;
   /** Opens the log again after a snapshot has replaced it. */
@@ -57,12 +57,12 @@ export class SnapshotDirectory implements SnapshotStore, LogInstaller {
 
   async open(pieceBytes?: number, filter?: RecordFilter): Promise<OutgoingSnapshot | undefined> {
     const { checkpoints } = this.#options;
-    // Open the checkpoint before the view. The records that it needs cannot be purged until two
+    // Open the checkpoint before the view. The records that it needs cannot be deleted until two
     // newer checkpoints exist.
     const checkpoint = await checkpoints.openNewest();
     if (checkpoint === undefined) return undefined;
     try {
-      const view = await this.#opened.view();
+      const view = this.#opened.view();
       const stateIndex = checkpoint.loaded.position.index;
       const segments = this.#opened.messages().export({ stateIndex, isLive: filter?.isLive });
       const snapshot = new LevelOutgoingSnapshot(

@@ -68,8 +68,6 @@ export interface TestOpenOptions extends OpenLogOptions {
   readonly nodeId?: number;
   readonly seed?: number;
   readonly schedule?: Schedule;
-  /** The version that the directory is raised to; default: the newest. At 1 records are plain. */
-  readonly version?: number;
 }
 
 /** An open directory and its log; closing the directory closes both. */
@@ -88,7 +86,7 @@ export async function openBoth(
   const schedule = options.schedule ?? neverSchedule;
   const directory = await openDataDirectory({ path, nodeId, rng, schedule });
   try {
-    await directory.version.raise(options.version ?? DIRECTORY_VERSION_MAX);
+    await directory.version.raise(DIRECTORY_VERSION_MAX);
     return { directory, log: await directory.openLog({ thread: DEFAULT_THREAD, ...options }) };
   } catch (error) {
     await directory.close();

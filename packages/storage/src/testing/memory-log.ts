@@ -77,7 +77,7 @@ export class MemoryLog extends MemoryLogStore {
   override async retainedUpTo(stateIndex: number): Promise<RetainedData> {
     const outgoing = this.#store!.export({ stateIndex });
     const { movedIndex } = outgoing;
-    const records = this.keptUpTo(stateIndex).filter(({ entry }) => entry.index > movedIndex);
+    const records = this.keptUpTo(stateIndex).filter(({ index }) => index > movedIndex);
     const packets: Uint8Array[] = [];
     try {
       for await (const packet of outgoing.packets(PACKET_BYTES)) packets.push(packet);
@@ -116,7 +116,7 @@ export class MemoryLog extends MemoryLogStore {
 
   readonly #records: SourceRecords = {
     next: (from, toExclusive) => {
-      const entry = this.nextKept(from, toExclusive)?.entry;
+      const entry = this.nextKept(from, toExclusive);
       return entry && { ...entry, payloadBytes: entry.payload.length };
     },
     payload: (range) => super.payload(range),

@@ -6,11 +6,19 @@ import { expect } from 'vitest';
 import type { DataDirectory } from '../directory/data-directory.ts';
 import { Level } from '../log/leveldb/level.ts';
 import type { LogLevel } from '../log/log-database.ts';
-import { openBoth, saveLastTerm } from './fixtures.ts';
-import { keptRanges, sparseEntryOf } from './sparse-entries.ts';
+import type { LevelLogStore } from '../log/log-store.ts';
+import { entryOf, openBoth, saveLastTerm } from './fixtures.ts';
 
 export const INDEXES = [1, 2, 3, 4, 5, 6, 7, 8];
-export const ENTRIES = INDEXES.map(sparseEntryOf);
+/** Entries of small items. Most are compressible. */
+export const ENTRIES = INDEXES.map((index) =>
+  entryOf({
+    index,
+    headBytes: 1500,
+    payloadBytes: 70_000,
+    isCompressible: index % 2 === 0 || index % 3 === 0,
+  }),
+);
 const COLD = { cacheBytes: 0 };
 
 export async function withLog<T>(
@@ -45,15 +53,19 @@ export async function withDatabase<T>(
   }
 }
 
-export function expectKept(log: LogStore, rounds: number): void {
+/** Reads every entry's payload in small items. */
+export function expectItems(log: LogStore): void {
   for (const { index, payload } of ENTRIES) {
-    for (const range of keptRanges(index, rounds)) {
-      const expected = payload.subarray(range.from, range.toExclusive);
-      expect(Buffer.from(log.payload({ index, ...range })).equals(expected)).toBe(true);
+    for (let from = 0; from < payload.length; from += 700) {
+      const item = log.payload({ index, from, toExclusive: from + 700 });
+      expect(Buffer.compare(item, payload.subarray(from, from + 700))).toBe(0);
     }
   }
 }
 
 export function storedBytes(log: LogStore, index: number): number {
-  return log.archive!.next(index, index + 1)!.sizes!.storedBytes;
+  const view = (log as LevelLogStore).view();
+  const { packing } = view.reader.header(index);
+  view.close();
+  return packing!.storedBytes;
 }

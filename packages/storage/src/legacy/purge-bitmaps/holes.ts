@@ -9,29 +9,13 @@
 //   16      n     bit i % 8 of byte i / 8: chunk i + 1 is purged; n = ceil(chunks / 8)
 
 import { crc32 } from '@node-rs/crc32';
+import type { PayloadRange } from '@queen-ts/raft';
 
-import { readU64, viewOf, writeU64 } from '../../big-endian.ts';
+import { readU64, viewOf } from '../../big-endian.ts';
+import { PAYLOAD_CHUNK_BYTES } from '../../log/keys.ts';
 
 const VERSION = 1;
 const HEADER_BYTES = 16;
-
-/** Encodes the purged chunks, 1-based, of a record with `chunkCount` of them. */
-export function encodeHoles(
-  index: number,
-  chunkCount: number,
-  holes: ReadonlySet<number>,
-): Uint8Array {
-  const bytes = new Uint8Array(HEADER_BYTES + Math.ceil(chunkCount / 8));
-  const view = viewOf(bytes);
-  view.setUint8(4, VERSION);
-  writeU64(view, 8, index);
-  for (const chunk of holes) {
-    const at = HEADER_BYTES + ((chunk - 1) >> 3);
-    bytes[at] = (bytes[at] ?? 0) | (1 << ((chunk - 1) & 7));
-  }
-  view.setUint32(0, crc32(bytes.subarray(4)));
-  return bytes;
-}
 
 /**
  * Decodes and verifies the bitmap. Returns a string that describes the problem if it is invalid.
@@ -53,4 +37,19 @@ export function decodeHoles(
     if ((byte & (1 << ((chunk - 1) & 7))) !== 0) holes.add(chunk);
   }
   return holes;
+}
+
+/** Whether a range of a plain record's payload has a byte in a purged chunk. */
+export function touchesHole(
+  holes: ReadonlySet<number>,
+  { from, toExclusive }: PayloadRange,
+): boolean {
+  if (from === toExclusive) return false;
+  for (
+    let at = Math.floor(from / PAYLOAD_CHUNK_BYTES);
+    at * PAYLOAD_CHUNK_BYTES < toExclusive;
+    at++
+  )
+    if (holes.has(at + 1)) return true;
+  return false;
 }

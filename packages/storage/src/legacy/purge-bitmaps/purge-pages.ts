@@ -1,6 +1,6 @@
 // The purge map: a bitmap of the records at or below the log's start that were deleted on purpose,
 // so that any other missing record is detected as damage (I10). It has one bit per record, in pages
-// that are written in the same batch as the deletes. A page's value, with big-endian integers:
+// that were written in the same batch as the deletes. A page's value, with big-endian integers:
 //
 //   offset  size   field
 //   0       4      CRC-32 of bytes [4, end) and of the page's number (8 bytes)
@@ -12,12 +12,10 @@
 // A page that does not exist says that nothing of it was purged.
 
 import { crc32 } from '@node-rs/crc32';
-import { assert } from '@queen-ts/base';
 
 import { viewOf, writeU64 } from '../../big-endian.ts';
 import { corruption } from '../../errors.ts';
 import { purgePageKey } from '../../log/keys.ts';
-import type { LogWrite } from '../../log/log-database.ts';
 
 /** The number of records that one page covers. */
 const PURGE_PAGE_RECORDS = 32_768;
@@ -33,7 +31,7 @@ export type PurgePage = Uint8Array | 'all';
 
 const EMPTY_PAGE: PurgePage = new Uint8Array(BITS_BYTES);
 
-/** Reads and extends the map. */
+/** Reads the map. */
 export class PurgePages {
   readonly #read: (key: Uint8Array) => Uint8Array | undefined;
   readonly #path: string;
@@ -64,29 +62,6 @@ export class PurgePages {
       if (index < pageEnd) return index;
     }
     return undefined;
-  }
-
-  /**
-   * Marks records as purged, which readers see at once, and adds the changed pages to a batch. If
-   * the batch fails, the map must not be used again.
-   */
-  mark(indexes: readonly number[], operations: LogWrite[]): void {
-    const changed = new Map<number, Uint8Array>();
-    for (const index of indexes) {
-      assert(index >= 1, () => `record ${index} cannot be purged`);
-      const number = pageOf(index);
-      const bits = changed.get(number) ?? bitsOf(this.#page(number));
-      changed.set(number, bits);
-      const at = index % PURGE_PAGE_RECORDS;
-      bits[at >> 3] = (bits[at >> 3] ?? 0) | (1 << (at & 7));
-    }
-    for (const [number, bits] of changed) {
-      // There is no record 0. Its bit is set anyway, so that the first page can become `'all'`.
-      if (number === 0) bits[0] = (bits[0] ?? 0) | 1;
-      const page = bits.every((byte) => byte === 0xff) ? 'all' : bits;
-      operations.push({ type: 'put', key: purgePageKey(number), value: encodePage(number, page) });
-      this.#keep(number, page);
-    }
   }
 
   /** The number of pages that cover the indexes in [0, toIndex]. */
@@ -139,24 +114,10 @@ export function isProblem(
   return page !== 'all' && 'problem' in page;
 }
 
-function encodePage(number: number, page: PurgePage): Uint8Array {
-  const bytes = new Uint8Array(HEADER_BYTES + (page === 'all' ? 0 : BITS_BYTES));
-  const view = viewOf(bytes);
-  view.setUint8(4, VERSION);
-  view.setUint8(5, page === 'all' ? 1 : 0);
-  if (page !== 'all') bytes.set(page, HEADER_BYTES);
-  view.setUint32(0, checksumOf(number, bytes));
-  return bytes;
-}
-
 function checksumOf(number: number, bytes: Uint8Array): number {
   const suffix = new Uint8Array(8);
   writeU64(viewOf(suffix), 0, number);
   return crc32(suffix, crc32(bytes.subarray(4)));
-}
-
-function bitsOf(page: PurgePage): Uint8Array {
-  return page === 'all' ? new Uint8Array(BITS_BYTES).fill(0xff) : page.slice();
 }
 
 function pageOf(index: number): number {

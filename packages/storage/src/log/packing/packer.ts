@@ -16,12 +16,6 @@ import { createZstdPool } from './zstd-pool.ts';
 import type { PooledZstd } from './zstd-pool.ts';
 import { LEVEL } from './zstd.ts';
 
-/**
- * A head has a few bytes for each item of the payload. Below this ratio of payload bytes to head
- * bytes, the items are small and will be read one by one, so the record gets small slices.
- */
-const SMALL_ITEMS_RATIO = 192;
-
 /** Below this ratio, large blocks are too small a part of a record to be worth decoding its head. */
 const LARGE_BLOCKS_RATIO = 64;
 
@@ -45,14 +39,6 @@ export interface ContentHints {
   readonly blocksOf?: ((head: Uint8Array, bytesMin: number) => readonly PayloadRange[]) | undefined;
 }
 
-/** When and how records are packed. */
-export interface PackingPolicy extends ContentHints {
-  /** Whether the data directory may hold packed records. Once true it stays true. */
-  readonly isEnabled: () => boolean;
-  /** Whether payloads move on to segments, and slices may be split. Once true it stays true. */
-  readonly hasSegments?: () => boolean;
-}
-
 /** A range of a payload with its bytes. */
 export interface KeptRange {
   readonly from: number;
@@ -64,7 +50,7 @@ export type PushCompressed = (operations: LogWrite[], header: RecordHeader) => v
 
 /** Packs the records of one log. */
 export class Packer {
-  readonly #policy: PackingPolicy;
+  readonly #hints: ContentHints;
   readonly #heads = new Compressor(LEVEL.SMALL);
   /**
    * Payloads use the fast level, because a cold read decompresses a whole slice for one message.
@@ -74,27 +60,14 @@ export class Packer {
   #compressing: Promise<unknown> = Promise.resolve();
 
   /** With `hasPool`, libuv's threads compress large payloads. That pays only with spare cores. */
-  constructor(policy: PackingPolicy, { hasPool = false } = {}) {
+  constructor(hints: ContentHints, { hasPool = false } = {}) {
     this.#pool = hasPool ? createZstdPool(LEVEL.FAST) : [];
-    this.#policy = policy;
+    this.#hints = hints;
   }
 
-  /** Whether records may be packed. */
-  get isEnabled(): boolean {
-    return this.#policy.isEnabled();
-  }
-
-  /** See {@link PackingPolicy.hasSegments}. */
-  get hasSegments(): boolean {
-    return this.#policy.hasSegments?.() === true;
-  }
-
-  /**
-   * Adds the puts for a whole entry. `header` is the entry's header in record version 1.
-   * @param hasSegments whether segments will serve the reads of single messages, so that slices can be large.
-   */
-  pushEntry(operations: LogWrite[], header: RecordHeader, entry: Entry, hasSegments = false): void {
-    this.#push(operations, header, this.#contentOf(entry, hasSegments));
+  /** Adds the puts for a whole entry. `header` is the entry's header in record version 1. */
+  pushEntry(operations: LogWrite[], header: RecordHeader, entry: Entry): void {
+    this.#push(operations, header, this.#contentOf(entry));
   }
 
   /** Whether there is a pool, and the entry is large enough for it. */
@@ -111,8 +84,8 @@ export class Packer {
    * Has the pool compress an entry's payload, after those of earlier calls. That needs no header, so it can run before the
    * entry's place in the log is certain. The entry's bytes must not change until the result has settled.
    */
-  compressPooled(entry: Entry, hasSegments: boolean): Promise<PushCompressed> {
-    const result = this.#compressing.then(() => this.#compress(entry, hasSegments));
+  compressPooled(entry: Entry): Promise<PushCompressed> {
+    const result = this.#compressing.then(() => this.#compress(entry));
     this.#compressing = result.then(
       () => undefined,
       () => undefined,
@@ -122,20 +95,20 @@ export class Packer {
 
   /**
    * Adds the puts for a compacted record that has a new head and keeps only some payload ranges, at
-   * their old positions. Returns the record's stored size in bytes. The ranges must be ascending
+   * their old positions. The ranges must be ascending
    * and must not touch; see {@link mergeRanges}.
    */
   pushSparse(
     operations: LogWrite[],
     header: RecordHeader,
     { head, ranges }: { readonly head: Uint8Array; readonly ranges: readonly KeptRange[] },
-  ): number {
+  ): void {
     const keptBytes = ranges.reduce((sum, { bytes }) => sum + bytes.length, 0);
     const hasSmallItems = keptBytes < ranges.length * SMALL_RANGE_BYTES;
     const sliceBytes = hasSmallItems ? SMALL_SLICE_BYTES : PAYLOAD_CHUNK_BYTES;
     const slices = sparseSlices(ranges, sliceBytes);
-    const mayCompress = !ranges.some(({ bytes }) => this.#policy.isSealed(bytes));
-    return this.#push(operations, header, {
+    const mayCompress = !ranges.some(({ bytes }) => this.#hints.isSealed(bytes));
+    this.#push(operations, header, {
       head,
       sliceBytes,
       slices,
@@ -146,8 +119,8 @@ export class Packer {
     });
   }
 
-  async #compress(entry: Entry, hasSegments: boolean): Promise<PushCompressed> {
-    const content = this.#contentOf(entry, hasSegments);
+  async #compress(entry: Entry): Promise<PushCompressed> {
+    const content = this.#contentOf(entry);
     const values = content.mayCompress
       ? [...content.slices].flatMap(([number, { bytes }]) =>
           splitAt(bytes, cutsIn(content, number, bytes)),
@@ -169,10 +142,9 @@ export class Packer {
     };
   }
 
-  #contentOf(entry: Entry, hasSegments: boolean): Content {
+  #contentOf(entry: Entry): Content {
     const { head, payload } = entry;
-    const hasSmallItems = !hasSegments && payload.length < head.length * SMALL_ITEMS_RATIO;
-    const sliceBytes = hasSmallItems ? SMALL_SLICE_BYTES : PAYLOAD_CHUNK_BYTES;
+    const sliceBytes = PAYLOAD_CHUNK_BYTES;
     const slices = new Map<number, Slice>();
     for (let from = 0; from < payload.length; from += sliceBytes) {
       slices.set(from / sliceBytes, {
@@ -181,9 +153,9 @@ export class Packer {
       });
     }
     const mayCompress =
-      payload.length >= (hasSegments ? MOVED_PAYLOAD_BYTES_MIN : 0) &&
+      payload.length >= MOVED_PAYLOAD_BYTES_MIN &&
       payload.length <= COMPRESSED_PAYLOAD_BYTES_MAX &&
-      !this.#policy.isSealed(payload);
+      !this.#hints.isSealed(payload);
     const keptBytes = payload.length;
     return {
       head,
@@ -192,7 +164,7 @@ export class Packer {
       keptBytes,
       mayCompress,
       isSparse: false,
-      cuts: hasSegments && mayCompress ? this.#cutsOf(entry) : [],
+      cuts: mayCompress ? this.#cutsOf(entry) : [],
     };
   }
 
@@ -200,7 +172,7 @@ export class Packer {
     const bytesMin = Math.max(LARGE_BLOCK_BYTES, head.length * LARGE_BLOCKS_RATIO);
     if (type !== 'command' || payload.length < bytesMin) return [];
     const cuts = new Set<number>();
-    for (const { from, toExclusive } of this.#policy.blocksOf?.(head, LARGE_BLOCK_BYTES) ?? [])
+    for (const { from, toExclusive } of this.#hints.blocksOf?.(head, LARGE_BLOCK_BYTES) ?? [])
       cuts.add(from).add(toExclusive);
     return [...cuts].toSorted((a, b) => a - b);
   }
@@ -210,7 +182,7 @@ export class Packer {
     header: RecordHeader,
     content: Content,
     frames: FrameSource = this.#payloads,
-  ): number {
+  ): void {
     const { index, checksum } = header;
     const { head, sliceBytes, slices, keptBytes, mayCompress, isSparse } = content;
     const compressor = mayCompress ? frames : undefined;
@@ -233,7 +205,6 @@ export class Packer {
       { head, compressor: this.#heads },
     );
     operations.push({ type: 'put', key: logKey(index, 0), value });
-    return value.length + slicesBytes;
   }
 }
 

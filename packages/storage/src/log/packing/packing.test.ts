@@ -7,31 +7,34 @@ import { logKey, SMALL_SLICE_BYTES, sliceChunk } from '../keys.ts';
 import { RecordReader } from '../record-reader.ts';
 import { flipBit } from '../../testing/damage.ts';
 import { entryOf, readAll, sameEntry, withTemporaryDirectory } from '../../testing/fixtures.ts';
+import { appendOld } from '../../testing/old-records.ts';
 import { checkpointAt, openAsStart } from '../../testing/snapshot-nodes.ts';
 import {
   ENTRIES,
-  expectKept,
+  expectItems,
   INDEXES,
   storedBytes,
   withDatabase,
   withLog,
 } from '../../testing/packed-logs.ts';
 
+const NO_THREAD = { thread: undefined };
+
 describe('a packed log', () => {
   it('has the entries and the chain of a plain one, also where it continues one', () =>
     withTemporaryDirectory(async (root) => {
       const [plain, mixed] = [join(root, 'plain'), join(root, 'mixed')];
       const positions = (log) => INDEXES.map((index) => log.position(index));
-      const expected = await withLog(plain, { version: 1 }, async (log) => {
-        await log.append(ENTRIES);
+      const expected = await withLog(plain, NO_THREAD, async (log) => {
+        await appendOld(log, 'plain', ENTRIES);
         return positions(log);
       });
-      await withLog(mixed, { version: 1 }, (log) => log.append(ENTRIES.slice(0, 3)));
+      await withLog(mixed, NO_THREAD, (log) => appendOld(log, 'plain', ENTRIES.slice(0, 3)));
       await withLog(mixed, {}, (log) => log.append(ENTRIES.slice(2)));
       await withLog(mixed, {}, (log) => {
         expect(positions(log)).toEqual(expected);
         expect(readAll(log).map((entry, i) => sameEntry(entry, ENTRIES[i]))).not.toContain(false);
-        expectKept(log, 0);
+        expectItems(log);
       });
       const versions = await withDatabase(mixed, (db) =>
         INDEXES.map((index) => db.getSync(logKey(index, 0))[4]),
@@ -59,7 +62,7 @@ describe('a packed log', () => {
   it('reads a small item of an unpacked record again without a look-up', () =>
     withTemporaryDirectory(async (path) => {
       const entry = entryOf({ index: 1, payloadBytes: 40 * 65_536 });
-      await withLog(path, { version: 1 }, (log) => log.append([entry]));
+      await withLog(path, NO_THREAD, (log) => appendOld(log, 'plain', [entry]));
       await withDatabase(path, (db) => {
         let lookUps = 0;
         const reader = new RecordReader({ getSync: (key) => (lookUps++, db.getSync(key)) }, path);
@@ -76,7 +79,7 @@ describe('a packed log', () => {
 
   it('reads a small item with one look-up, and again with none', () =>
     withTemporaryDirectory(async (path) => {
-      await withLog(path, { version: 2 }, (log) => log.append(ENTRIES));
+      await withLog(path, NO_THREAD, (log) => appendOld(log, 'smallSlices', ENTRIES));
       await withDatabase(path, (db) => {
         let lookUps = 0;
         const reader = new RecordReader({ getSync: (key) => (lookUps++, db.getSync(key)) }, path);
@@ -107,8 +110,8 @@ describe('a packed log', () => {
       const key = logKey(2, sliceChunk(SMALL_SLICE_BYTES, 1));
       for (const compactedTo of [1, 4]) {
         const path = join(root, String(compactedTo));
-        await withLog(path, { version: 2 }, async (log) => {
-          await log.append(ENTRIES);
+        await withLog(path, NO_THREAD, async (log) => {
+          await appendOld(log, 'smallSlices', ENTRIES);
           await log.compact(compactedTo);
         });
         await withDatabase(path, (db) => damage(db, key));

@@ -21,22 +21,22 @@ afterEach(() => vi.restoreAllMocks());
 /** Appends payloads from shared memory, which is then overwritten. Returns a digest of each put. */
 async function stored(
   hasPool,
-  { bytes = TEXT, hasSegments = true, isSealed = false, headBytes = 100, write = async () => {} },
+  { bytes = TEXT, blocks = BLOCKS, isSealed = false, write = async () => {} },
 ) {
-  const policy = { isEnabled: () => true, isSealed: () => isSealed, blocksOf: () => BLOCKS };
+  const hints = { isSealed: () => isSealed, blocksOf: () => blocks };
   const shared = new Uint8Array(new SharedArrayBuffer(bytes.length));
   shared.set(bytes);
   const entries = [570_000, 600, 1_500_000, 524_288].map((size, i) => ({
     term: 1,
     index: i + 1,
     type: 'command',
-    head: shared.subarray(0, headBytes),
+    head: shared.subarray(0, 100),
     payload: shared.subarray(7 * i, 7 * i + size),
   }));
   const batch = vi.fn(write);
   await writeAppendBatch(
-    { db: { batch }, packer: new Packer(policy, { hasPool }) },
-    { truncated: [], entries, previousChecksum: 0, isPacked: true, hasSegments },
+    { db: { batch }, packer: new Packer(hints, { hasPool }) },
+    { truncated: [], entries, previousChecksum: 0 },
   );
   shared.fill(0);
   return batch.mock.calls
@@ -46,9 +46,8 @@ async function stored(
 
 it.each([
   ['split slices', {}, true],
-  ['whole slices', { hasSegments: false }, true],
-  ['small slices', { hasSegments: false, headBytes: 2000 }, true],
-  ['incompressible slices', { bytes: NOISE, hasSegments: false }, true],
+  ['whole slices', { blocks: [] }, true],
+  ['incompressible slices', { bytes: NOISE, blocks: [] }, true],
   ['sealed payloads', { isSealed: true }, false],
 ])('stores the same bytes with and without a pool: %s', async (_, options, isPooled) => {
   const compress = vi.spyOn(PooledZstd.prototype, 'compress');
@@ -72,13 +71,13 @@ it('writes and syncs the first entries while it compresses the next, one write a
 
 it('writes entries that were compressed ahead in one batch', async () => {
   const batch = vi.fn(async () => {});
-  const packer = new Packer({ isEnabled: () => true, isSealed: () => false }, { hasPool: true });
+  const packer = new Packer({ isSealed: () => false }, { hasPool: true });
   const [head, payload] = [TEXT.subarray(0, 100), TEXT.subarray(0, 600_000)];
   const entries = [1, 2, 3].map((index) => ({ term: 1, index, type: 'command', head, payload }));
-  const prepared = entries.map((entry) => packer.compressPooled(entry, true));
+  const prepared = entries.map((entry) => packer.compressPooled(entry));
   await packer.idle;
   const compress = vi.spyOn(PooledZstd.prototype, 'compress');
-  const append = { truncated: [], entries, previousChecksum: 0, isPacked: true, hasSegments: true };
+  const append = { truncated: [], entries, previousChecksum: 0 };
   await writeAppendBatch({ db: { batch }, packer }, append, prepared);
   expect(batch).toHaveBeenCalledTimes(1);
   expect(compress).not.toHaveBeenCalled();

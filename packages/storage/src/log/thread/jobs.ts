@@ -13,12 +13,12 @@ export type Job =
    * Compresses an entry for a later append, and ends when its payload is no longer read. The thread keeps the result until
    * it gets another entry of that index, or an append that reaches it.
    */
-  | { readonly kind: 'prepare'; readonly entry: Entry; readonly hasSegments: boolean }
+  | { readonly kind: 'prepare'; readonly entry: Entry }
   /** The result is the checksum of the last record. `prepared` has the indexes whose last `prepare` job is still valid. */
   | { readonly kind: 'append'; readonly batch: AppendBatch; readonly prepared?: readonly number[] }
   /** See `ColdReader.readCold`. */
   | { readonly kind: 'read'; readonly ranges: Float64Array }
-  /** Evicts records from the thread's caches, after a truncation or a purge. */
+  /** Evicts records from the thread's caches, after a truncation or a deletion. */
   | { readonly kind: 'forget'; readonly from: number; readonly toExclusive: number }
   /** Reports that all tables are verified, so that reads need no guard. */
   | { readonly kind: 'tablesVerified' }

@@ -12,6 +12,7 @@ import {
   withTemporaryDirectory,
 } from '../../testing/fixtures.ts';
 import type { OpenedDirectory, TestOpenOptions } from '../../testing/fixtures.ts';
+import { purge } from '../../testing/old-records.ts';
 import { largeEntry, SharedLog } from '../../testing/shared-log.ts';
 import { logKey } from '../keys.ts';
 import { Level } from '../leveldb/level.ts';
@@ -76,8 +77,8 @@ describe('a log with a thread', () => {
   });
 
   it('reads cold ranges on it, and none that were replaced or purged', () =>
-    withTemporaryDirectory((path) =>
-      withLog(path, {}, async ({ log }) => {
+    withTemporaryDirectory(async (path) => {
+      await withLog(path, {}, async ({ log }) => {
         const read = async (...ranges: number[]) => {
           const bytes = await log.coldReader!.readCold(Float64Array.from(ranges));
           return bytes && Buffer.from(bytes);
@@ -95,10 +96,12 @@ describe('a log with a thread', () => {
         expect(await read(4, 0, 90)).toEqual(Buffer.from(replacement.payload.subarray(0, 90)));
 
         await log.compact!(2);
-        await log.archive!.purge([{ index: 1, kept: [] }]);
-        expect(await read(1, 4000, 4200)).toBeUndefined();
-      }),
-    ));
+      });
+      await purge(path, new Map([[1, []]]));
+      await withLog(path, {}, async ({ log }) => {
+        expect(await log.coldReader!.readCold(Float64Array.of(1, 4000, 4200))).toBeUndefined();
+      });
+    }));
 
   it('returns no damaged bytes, and leaves the report to the log @slow', () =>
     withTemporaryDirectory(async (path) => {

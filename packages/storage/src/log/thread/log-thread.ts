@@ -41,7 +41,7 @@ export class LogThread {
   readonly #ring: SharedRing | undefined;
   readonly #jobs = new Map<number, OpenJob>();
   /** By index: the same entries as the thread keeps. Their payloads may have been released, and are not read. */
-  readonly #prepared = new Map<number, { readonly entry: Entry; readonly hasSegments: boolean }>();
+  readonly #prepared = new Map<number, Entry>();
   readonly #exited: Promise<void>;
   /** Set while the thread still guards its reads. */
   #guard: TableGuard | undefined;
@@ -81,21 +81,20 @@ export class LogThread {
   }
 
   /** Has the thread compress those entries that are large and in shared memory. See `LogStore.prepare`. */
-  prepare(entries: readonly Entry[], hasSegments: boolean): void {
+  prepare(entries: readonly Entry[]): void {
     const ring = this.#ring;
     for (const entry of entries) {
       const { term, index, type, head, payload } = entry;
       if (payload.length < POOLED_PAYLOAD_BYTES_MIN || !ring?.contains(payload)) continue;
-      if (this.#prepared.get(index)?.entry === entry) continue;
-      const kept = Array.from(this.#prepared.values(), (it) => it.entry);
-      if (sizeOf([...kept, entry]) > PREPARED_BYTES_MAX) return;
-      this.#prepared.set(index, { entry, hasSegments });
+      if (this.#prepared.get(index) === entry) continue;
+      if (sizeOf([...this.#prepared.values(), entry]) > PREPARED_BYTES_MAX) return;
+      this.#prepared.set(index, entry);
       const copy = { term, index, type, head: new Uint8Array(head), payload };
       // Raft releases an entry that is replaced, while the pool may still be reading it.
       ring.retain(payload);
       const release = (): void => ring.release(payload);
       // A failure is reported by the append that needs the result, or with the thread's.
-      const job = this.#run({ kind: 'prepare', entry: copy, hasSegments }, [copy.head.buffer]);
+      const job = this.#run({ kind: 'prepare', entry: copy }, [copy.head.buffer]);
       job.then(release, release);
     }
   }
@@ -152,13 +151,13 @@ export class LogThread {
   }
 
   /** Returns the indexes at which the batch has the very entry that was prepared, and forgets all that it reaches. */
-  #takePrepared({ entries, hasSegments }: AppendBatch): number[] {
+  #takePrepared({ entries }: AppendBatch): number[] {
     const valid: number[] = [];
-    for (const [index, it] of this.#prepared) {
+    for (const [index, entry] of this.#prepared) {
       const position = index - entries[0]!.index;
       if (position >= entries.length) continue;
       this.#prepared.delete(index);
-      if (it.entry === entries[position] && it.hasSegments === hasSegments) valid.push(index);
+      if (entry === entries[position]) valid.push(index);
     }
     return valid;
   }

@@ -58,7 +58,7 @@ class LogService {
     { path, tables }: Extract<Job, { kind: 'open' }>,
     hints: ContentHints,
   ): Promise<LogService> {
-    const packer = new Packer({ isEnabled: () => true, ...hints }, { hasPool: true });
+    const packer = new Packer(hints, { hasPool: true });
     return new LogService(await shareLogDatabase(path), packer, new UncheckedTables(tables));
   }
 
@@ -91,9 +91,9 @@ class LogService {
     }
   }
 
-  async #prepare({ entry, hasSegments }: Extract<Job, { kind: 'prepare' }>): Promise<void> {
+  async #prepare({ entry }: Extract<Job, { kind: 'prepare' }>): Promise<void> {
     if (!this.packer.isForPool(entry)) return;
-    const compression = this.packer.compressPooled(entry, hasSegments);
+    const compression = this.packer.compressPooled(entry);
     this.#prepared.set(entry.index, compression);
     await compression;
   }

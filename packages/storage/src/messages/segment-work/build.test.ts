@@ -16,15 +16,15 @@ import { buildSegments } from './build.ts';
 import { owned } from './runner.ts';
 
 /** A log of one entry that consists of blocks. */
-function logOf(sizes, { hasSegments = true, isCompressible = true } = {}) {
+function logOf(sizes, { isSplit = true, isCompressible = true } = {}) {
   let end = 0;
   const blocks = sizes.map((size) => ({ from: end, toExclusive: (end += size), size }));
   const entry = entryOf({ index: 1, headBytes: 20, payloadBytes: end });
   if (isCompressible) for (let at = 0; at < end; at += 64) entry.payload.fill(0, at + 8, at + 64);
-  const blocksOf = (_, bytesMin) => blocks.filter(({ size }) => size >= bytesMin);
+  const blocksOf = (_, bytesMin) => blocks.filter(({ size }) => isSplit && size >= bytesMin);
   const puts = [];
-  const packer = new Packer({ isEnabled: () => true, isSealed: () => false, blocksOf });
-  packer.pushEntry(puts, encodeRecord(entry, 0).header, entry, hasSegments);
+  const packer = new Packer({ isSealed: () => false, blocksOf });
+  packer.pushEntry(puts, encodeRecord(entry, 0).header, entry);
   const reads = [];
   const getSync = (key) => {
     reads.push(Buffer.from(key).toString('hex'));
@@ -96,13 +96,10 @@ it('decodes only small blocks, wherever slices end, and copies no byte of a dead
   }
 });
 
-it.each([{ hasSegments: false }, { isCompressible: false }])(
-  'decodes all blocks with %o',
-  (how) => {
-    const log = logOf([30_000, 30_000, 30_000], how);
-    expect(move(log, log.blocks)).toBe(90_000);
-  },
-);
+it.each([{ isSplit: false }, { isCompressible: false }])('decodes all blocks with %o', (how) => {
+  const log = logOf([30_000, 30_000, 30_000], how);
+  expect(move(log, log.blocks)).toBe(90_000);
+});
 
 it.each([true, false])(
   'moves a large block through small buffers (compressible: %s)',
@@ -115,7 +112,7 @@ it.each([true, false])(
 it('moves dead letters without a buffer for all of them', () => {
   const log = logOf(
     Array.from({ length: 100 }, (_, i) => [300, 70_000][i] ?? 5000),
-    { hasSegments: false },
+    { isSplit: false },
   );
   expect(move(log, log.blocks, FAMILY.DEAD_LETTERS)).toBe(560_300);
 });
