@@ -1,7 +1,7 @@
 // The named profiles, which `--profile` chooses from. Each turns a seed into the settings of a run.
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MIN, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
 import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
 import { ephemeralSettings } from '../ephemeral/settings.ts';
@@ -18,8 +18,6 @@ const AGE_STREAM = 72;
 const STORE_STREAM = 73;
 const NEIGHBOURS_STREAM = 74;
 const UPGRADE_STREAM = 75;
-
-const CLUSTER_VERSION_MIN = 7;
 
 const MIXED_SAFETY_US_MIN = 6_000_000;
 
