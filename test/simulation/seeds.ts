@@ -12,7 +12,7 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 export const GROUP_MOVES_SEED = 407;
 
 /** The one short run of the profile `conversion`. */
-export const CONVERSION_SEED = 221;
+export const CONVERSION_SEED = 167;
 
 /** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
 export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53];
