@@ -7,20 +7,27 @@ import { send, write } from './frozen/contents.ts';
 import { expectUpgraded } from './frozen/corrections.ts';
 import { clockAt, Deployment } from './frozen/deployment.ts';
 import { ORIGINS, RUN_MS_MAX } from './frozen/migration/directories.ts';
+import { reinstall } from './frozen/migration/reinstall.ts';
 import { expectResponses, expectTopics, readRecording } from './frozen/recording.ts';
 import { metric } from './metric.ts';
 import { LAST_WITH_OLD_WRITERS, releaseWith } from './releases.ts';
 
 const migration = readRecording(LAST_WITH_OLD_WRITERS, 'migration');
 
-it.each(Object.entries(ORIGINS))(
-  'the directory %s is whole, also after a crash',
-  async (name, version) => {
+/** Those with an archive also pass through a snapshot: one before the raise, and one during the conversion. */
+const CASES = Object.entries(ORIGINS).flatMap(([name, version]) =>
+  (version === 3 ? [false, true] : [false]).map((isSent) => ({ name, version, isSent })),
+);
+
+it.each(CASES)(
+  'the directory $name is whole, also after a crash (sent as a snapshot: $isSent)',
+  async ({ name, version, isSent }) => {
     const release = releaseWith(version);
     const { frozenAtMs, reads, topics = [] } = readRecording(release, 'single-node');
     const deployment = await Deployment.create(1);
     onTestFinished(() => deployment.dispose());
     await deployment.unpack(`${migration.path}.${name}.tar.gz`);
+    if (isSent) await reinstall(deployment.firstDirectory);
     const node = deployment.nodes[0]!;
     const { client } = node;
     const clock = clockAt(frozenAtMs + RUN_MS_MAX);
