@@ -88,7 +88,7 @@ export interface CheckpointStore {
   /**
    * The index covered by every checkpoint that a restart might load: that of the older of the two
    * newest undamaged checkpoints, or 0 while there are fewer than two. The log may be compacted up
-   * to this index, and data that the state at this index does not need may be purged.
+   * to this index, and data that the state at this index does not need may be deleted.
    */
   readonly coveredIndex: number;
   /**

@@ -16,7 +16,7 @@ export interface SnapshotDescription {
   readonly membership: Uint8Array;
 }
 
-/** A snapshot being read. Later appends and purges do not change its contents. */
+/** A snapshot being read. Later appends and deletions do not change its contents. */
 export interface OutgoingSnapshot extends SnapshotDescription {
   /** An estimate of the size of all pieces, from the first piece on. */
   readonly expectedBytes?: number;

@@ -152,7 +152,7 @@ export interface BrokerStatus {
   readonly rememberedIds: number;
   readonly spilledIds: number;
   readonly checkpoints: CheckpointStatus;
-  /** Counters of compaction, purging and snapshots. */
+  /** Counters of compaction, the message store and snapshots. */
   readonly log: LogUpkeepCounters;
   readonly site?: Site;
 }

@@ -150,7 +150,7 @@ export class SnapshotReceiver {
         held: known.next === 0 ? known.incoming.held : undefined,
       };
     }
-    // The status is not `busy`, because the sender would then keep its snapshot open, which blocks its purges.
+    // The status is not `busy`, because the sender would then keep its snapshot open, which blocks deletions.
     if (clock.monotonicUs() < this.#refuseUntilUs) return { status: 'unknown', next: 0 };
     this.#begunUs = clock.monotonicUs();
     // The new transfer replaces any earlier one. The segments that the earlier one has staged are kept.

@@ -12,7 +12,7 @@ import type { LogLimits } from './limits.ts';
 import { decodeSnapshotResponse, encodeSnapshotCall } from './snapshot-calls.ts';
 import type { SnapshotResponse, SnapshotCall } from './snapshot-calls.ts';
 
-/** The pause after a refused offer. Each offer opens a snapshot, and an open snapshot blocks purges. */
+/** The pause after a refused offer. Each offer opens a snapshot, and an open snapshot blocks deletions. */
 const REFUSED_PAUSE_US = 5_000_000;
 
 /** How a transfer ended; see `RaftNode.reportSnapshot`. */

@@ -1,5 +1,5 @@
 // Opens a backup on any member: a snapshot whose checkpoint contains every write acknowledged before
-// the call. One at a time per node, since an open snapshot delays purges.
+// the call. One at a time per node, since an open snapshot delays deletions.
 
 import type { Clock } from '@queen-ts/base';
 import { isHandedOver, readBackupFilter } from '@queen-ts/engine/internal';
