@@ -1,21 +1,23 @@
-// While a member of an earlier release may be in the cluster, no route writes an effect that the frozen
-// history of that release lacks. A command that names too low a cluster version fails here.
+// While a member of the last release may be in the cluster, no route writes an effect that the frozen
+// histories up to its version lack. A command that names too low a cluster version fails here.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestMembers } from '@queen-ts/cluster/testing';
-import { EntryHeadReader } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MIN, EntryHeadReader } from '@queen-ts/protocol';
 import { memberSender } from '@queen-ts/server/testing';
 import { expect, it } from 'vitest';
 import { parseHistory } from '../upgrade/histories/history-file.ts';
 import { createData, WRITES } from './every-route.ts';
 
-/** The history of each released cluster version, from 1 on. */
-const RELEASED = ['version-0.1', 'cluster-version-2'].map((name) =>
-  parseHistory(
-    readFileSync(join(import.meta.dirname, `../upgrade/histories/${name}.history`), 'utf8'),
-  ),
-);
+const FOLDER = join(import.meta.dirname, '../upgrade/histories');
+
+const RELEASED = readdirSync(FOLDER)
+  .filter(
+    (name) =>
+      name.endsWith('.history') && parseInt(/\d+/.exec(name)![0], 10) <= CLUSTER_VERSION_MIN,
+  )
+  .map((name) => parseHistory(readFileSync(join(FOLDER, name), 'utf8')));
 
 function kindsIn(entries): Set<number | string> {
   const kinds = new Set<number | string>();
@@ -28,10 +30,10 @@ function kindsIn(entries): Set<number | string> {
   return kinds;
 }
 
-it.each(RELEASED.map((_, i) => i + 1))('at cluster version %i', async (version) => {
-  const known = kindsIn(RELEASED.slice(0, version).flatMap(({ entries }) => entries));
+it('at the oldest cluster version that serves', async () => {
+  const known = kindsIn(RELEASED.flatMap(({ entries }) => entries));
   for (const { name, callOf } of WRITES) {
-    const cluster = await TestMembers.start({ 3: version });
+    const cluster = await TestMembers.start({ 3: CLUSTER_VERSION_MIN });
     const { log } = cluster.disks.get(1);
     const from = log.lastIndex + 1;
     const asAnyone = memberSender(cluster, cluster.followers[0]);

@@ -40,7 +40,6 @@ beforeAll(async () => {
   };
   node = new MemberProcess({ id: 1, httpPort: port, environment });
   await node.spawn();
-  // Tenants need cluster version 2.
   const serves = async () => (await push('ready', { tenant: 'ready' })).status === 201;
   await eventually('a node that serves tenants', serves, START_MS);
 });

@@ -1,28 +1,12 @@
 // The operation `link` of transactions and stream cycles.
 
 import { BlockReader } from '@queen-ts/protocol';
-import { startBroker } from '@queen-ts/server/embed';
 import { createTestBroker } from '@queen-ts/server/test-broker';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-/** The test broker always has the newest cluster version. */
-async function startAtVersion(version: number) {
-  const dir = mkdtempSync(join(tmpdir(), 'queen-ts-link-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  const broker = await startBroker({ dir, env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: version } });
-  return {
-    client: broker.client,
-    close: () => broker.close(),
-    fetch: (path, init) => fetch(broker.url + path, init),
-  };
-}
-
-async function start(version?: number) {
+async function start() {
   const env = { QUEEN_ENCRYPTION_KEY: '07'.repeat(32) };
-  const broker = await (version ? startAtVersion(version) : createTestBroker({ env }));
+  const broker = await createTestBroker({ env });
   onTestFinished(() => broker.close());
   const call = async (request: string, body?: object, headers = {}) => {
     const [method, path] = request.split(' ') as [string, string];
@@ -178,8 +162,8 @@ test('a missing or different source rolls back, but a repeat gets its first resu
   expect(await pop('out')).toMatchObject([{ data: 'a' }]);
 });
 
-test.each([5, 4])('at cluster version %i, a cycle links or stores its payload', async (version) => {
-  const { call, commit, pop } = await start(version);
+test('a cycle links, and ignores the payload beside the link', async () => {
+  const { call, commit, pop } = await start();
   await commit([pushOf('a')]);
   const [{ id, partitionId }] = await pop('in');
   const { query_id } = await call('POST /streams/v1/queries', {
@@ -201,12 +185,9 @@ test.each([5, 4])('at cluster version %i, a cycle links or stores its payload', 
   const result = await cycle(0, 'k');
   const copies = await pop('out');
   expect(copies.map((it) => it.id)).toEqual(result.push_results.map(({ messageId }) => messageId));
-  expect([copies[0].id === id, copies[0].data]).toEqual(
-    version === 5 ? [true, 'a'] : [false, 'copy'],
-  );
+  expect([copies[0].id === id, copies[0].data]).toEqual([true, 'a']);
   expect(await cycle(0, 'k')).toEqual(result);
-  expect((await cycle(1, 'other')).reason).toBe(version === 5 ? 'source_gone' : undefined);
-  expect((await commit([linkOf('a')])).reason).toBe(version === 5 ? undefined : 'cluster_version');
+  expect((await cycle(1, 'other')).reason).toBe('source_gone');
 });
 
 test.each([
@@ -339,17 +320,4 @@ test('a removed link makes its repeat a duplicate, but no other message with its
   await call('POST resources/queues/out/purge', {});
   await commit([linkOf('a'), linkOf('b')]);
   expect((await pop('out')).map(({ data }) => data)).toEqual(['b']);
-});
-
-test('at cluster version 5, the second link of a chain has only the header of release 0.4.0', async () => {
-  const { commit, pop } = await start(5);
-  await commit([pushOf('a', { transactionId: undefined })]);
-  for (const [source, queue] of [
-    ['in', 'mid'],
-    ['mid', 'out'],
-  ]) {
-    const [{ partitionId, offset, transactionId }] = await pop(source);
-    await commit([{ type: 'link', queue, from: { partitionId, offset, transactionId } }]);
-  }
-  expect(Object.keys((await pop('out'))[0].headers)).toEqual(['queen-link']);
 });

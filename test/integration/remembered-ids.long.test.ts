@@ -40,8 +40,8 @@ async function replaceCheckpoints({ client, dataDir }: BrokerProcess) {
   await expect.poll(grow, POLLING).toBeGreaterThanOrEqual(wanted);
 }
 
-async function filledBroker(env = {}) {
-  const broker = await BrokerProcess.launch({ env: { ...ENV, ...env } });
+async function filledBroker() {
+  const broker = await BrokerProcess.launch({ env: ENV });
   onTestFinished(() => broker.dispose());
   expect(await pushAll(broker)).toEqual(['queued']);
   await replaceCheckpoints(broker);
@@ -88,12 +88,4 @@ test('a damaged or missing file is named and replaced, and without its copy the 
   const [first, second] = await files();
   await Promise.all([rm(first!), rm(second!)]);
   await expect(broker.start()).rejects.toThrow(first);
-});
-
-test('a cluster that is held at version 3 writes no attachments', async () => {
-  const { broker, files } = await filledBroker({ QUEEN_RAFT_MAX_CLUSTER_VERSION: '3' });
-  await broker.kill();
-  await broker.start();
-  expect(await pushAll(broker)).toEqual(['duplicate']);
-  expect(await files()).toEqual([]);
 });

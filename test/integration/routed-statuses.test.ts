@@ -1,16 +1,26 @@
 // What the listings of messages and partitions show for a queue that filtered groups or reading queues read.
 
-import { BlockReader, CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
+import { Copies } from '@queen-ts/engine/testing';
+import { BlockReader } from '@queen-ts/protocol';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GROUP, start } from './jobs/over-http.ts';
 
 const LETTERS = { pending: '.', processing: 'p', completed: 'c', dead_letter: 'D' };
 
 /** The group `g` gets the numbers above 9 of the partition `p`. */
-async function setUp(mode = 'ordered', options = {}, version = CLUSTER_VERSION_MAX) {
-  const calls = await start(options, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: version });
+/** Makes copies as they are stored in data from before cluster version 6: without the offsets of their originals. */
+function omitOriginalOffsets(): void {
+  const toPush = Reflect.get(Copies.prototype, 'toPush');
+  const spy = vi.spyOn(Copies.prototype, 'toPush').mockImplementation(function (...args) {
+    return { ...toPush.apply(this, args), originalOffsets: undefined };
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
+async function setUp(mode = 'ordered', options = {}, hasOffsets = true) {
+  if (!hasOffsets) omitOriginalOffsets();
+  const calls = await start(options, 'ordered');
   const { get, post, send } = calls;
-  expect(await get('/capabilities')).toMatchObject({ clusterVersion: version });
   const filter = (more = {}) =>
     post('/consumer-groups/g/subscription', {
       queue: 'q',
@@ -161,8 +171,7 @@ test('a match that a repair has skipped names its filtered group', async () => {
   expect((await list()).map(({ skippedBy }) => skippedBy)).toEqual([undefined, ['g'], undefined]);
 });
 
-// Before version 6, a copy lacks the offset of its original.
-describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (version) => {
+describe.each([false, true])('repeated ids, if copies have offsets: %s', (hasOffsets) => {
   test.each([
     ['ordered', 'now'],
     ['ordered', 'all'],
@@ -171,7 +180,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
   ])(
     'a group in %s mode that starts with %s tells apart the two rows of a message that two routes have brought',
     async (mode, from) => {
-      const { subscribe, post, pop, ack, statuses, clock } = await setUp(mode, {}, version);
+      const { subscribe, post, pop, ack, statuses, clock } = await setUp(mode, {}, hasOffsets);
       await post('/configure', { queue: 'a', options: {} });
       await post('/configure', { queue: 'b', options: { from: 'a' } });
       await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
@@ -195,7 +204,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
     const { subscribe, post, send, pop, ack, statuses, clock } = await setUp(
       'ordered',
       {},
-      version,
+      hasOffsets,
     );
     await post('/configure', { queue: 'a', options: {} });
     await post('/configure', { queue: 'b', options: { from: 'a', where: 'data > 99' } });
@@ -221,7 +230,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
       {
         dedupWindowSeconds: 0,
       },
-      version,
+      hasOffsets,
     );
     await post('/push', {
       items: [0, 1].map((i) => ({ queue: 'a', payload: 10, transactionId: `t${i}` })),
@@ -241,7 +250,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
   });
 
   test('a group tells apart the rows of a source that was read twice', async () => {
-    const { subscribe, post, pop, ack, statuses, clock } = await setUp('ordered', {}, version);
+    const { subscribe, post, pop, ack, statuses, clock } = await setUp('ordered', {}, hasOffsets);
     await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
     for (const options of [
       { from: 'a', start: 'all' },
@@ -258,7 +267,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
   });
 
   test('a group that copies late tells a message from a link back to it', async () => {
-    const calls = await setUp('ordered', { dedupWindowSeconds: 0 }, version);
+    const calls = await setUp('ordered', { dedupWindowSeconds: 0 }, hasOffsets);
     const { subscribe, push, linkBack, pop, ack, statuses, clock } = calls;
     await push(10, 11);
     await clock.advance(5000);
@@ -273,7 +282,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
   });
 
   test('a dead letter keeps its row when its id has returned and its group is deleted', async () => {
-    const calls = await setUp('ordered', { dedupWindowSeconds: 0 }, version);
+    const calls = await setUp('ordered', { dedupWindowSeconds: 0 }, hasOffsets);
     const { subscribe, push, linkBack, pop, ack, statuses, clock, send } = calls;
     await subscribe();
     await push(11);
@@ -292,7 +301,7 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
       completedRetentionSeconds: 10,
       retentionEnabled: true,
     };
-    const calls = await setUp('ordered', options, version);
+    const calls = await setUp('ordered', options, hasOffsets);
     const { subscribe, push, linkBack, pop, popPlain, ack, statuses, clock } = calls;
     await subscribe();
     await popPlain('consumerGroup=plain&subscriptionMode=all');
@@ -352,11 +361,11 @@ test("a filtered group's partitions are those of its matches", async () => {
     ]);
 });
 
-test.each([5, CLUSTER_VERSION_MAX])(
-  "at cluster version %i, the work to place a filtered group's dead letters is linear in their number",
-  async (version) => {
+test.each([false, true])(
+  "the work to place a filtered group's dead letters is linear in their number, if copies have offsets: %s",
+  async (hasOffsets) => {
     const count = 100;
-    const { subscribe, push, pop, ack, statuses } = await setUp('ordered', {}, version);
+    const { subscribe, push, pop, ack, statuses } = await setUp('ordered', {}, hasOffsets);
     await subscribe();
     for (let i = 0; i < count; i += 1) {
       await push(10);

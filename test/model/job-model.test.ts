@@ -24,7 +24,7 @@ const AT = { queue: 'q', group: 'g' };
 /** How long a result is awaited: after a bare ack, after its announcement, and during a lease. */
 const WAIT_US = { bare: 2e6, announced: 60e6, lease: 100e6 };
 
-/** Short, in the log, and beyond the limit of cluster version 6. */
+/** Short, in the log, and large enough to travel as bytes. */
 const RESULTS = ['1', '1', `"${'x'.repeat(100)}"`, Buffer.from(`"${'x'.repeat(60_000)}"`)];
 
 /** A caller that may submit only to one partition. */

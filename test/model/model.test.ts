@@ -2,11 +2,8 @@
 // Set QUEEN_TEST_SEED to try others, MODEL_SEQUENCES to search longer.
 
 import { caseCount } from '@queen-ts/base/testing';
-import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
-import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { testSeed } from '../support/seeds.ts';
-import { sequences } from './operations.ts';
 import { searchDifference } from './property.ts';
 
 const SEED = testSeed();
@@ -26,16 +23,6 @@ describe('the engine', () => {
     },
     TIME_LIMIT_MS + 30_000,
   );
-
-  it('is searched mostly at the newest cluster version, and also at the last released one', async () => {
-    // The smallest search of CI, with its default seed.
-    const sample = await fc.sample(sequences(MAX_COMMANDS), { seed: 20_260, numRuns: 25 });
-    const countAt = (version: number): number =>
-      sample.filter(({ clusterVersion }) => clusterVersion === version).length;
-    const others = Array.from({ length: CLUSTER_VERSION_MAX }, (_, version) => countAt(version));
-    expect(countAt(CLUSTER_VERSION_MAX)).toBeGreaterThan(Math.max(...others));
-    expect(countAt(CLUSTER_VERSION_MAX - 1)).toBeGreaterThan(0);
-  });
 
   it('is not said to agree on sequences that there was no time for', async () => {
     const search = { sequences: 1_000_000, seed: SEED, maxCommands: 20, timeLimitMs: 50 };

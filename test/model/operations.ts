@@ -2,7 +2,7 @@
 // every sequence makes sense and stays a sequence of the same kind when it shrinks.
 
 import * as fc from 'fast-check';
-import { CLUSTER_VERSION_MAX, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { QueueOptionsPatch } from '@queen-ts/protocol';
 import { AWKWARD_TEXTS, BROKER_TEXTS } from '../support/awkward-texts.ts';
 
@@ -179,9 +179,7 @@ export interface Sequence {
   readonly drainsOften: boolean;
   /** Run with limits so low that pops give up early. */
   readonly isTight: boolean;
-  /** Version 2 has no effects on many rows, so it checks the general code alone. The default is the newest. */
-  readonly clusterVersion?: number;
-  /** How many 32-bit numbers each counter has left. It applies where wide numbers follow them. */
+  /** How many 32-bit numbers each counter has left. */
   readonly numbersLeft?: number | undefined;
 }
 
@@ -525,13 +523,6 @@ export function labelsOf(
   return labels.namespace === '' && labels.task === '' ? { namespace: A, task: '' } : labels;
 }
 
-/** The newest version gets over half of the sequences. The one before it gets as many as all older ones from 2 on. */
-function clusterVersions(): fc.Arbitrary<number> {
-  const older = Array.from({ length: CLUSTER_VERSION_MAX - 3 }, (_, i) => 2 + i);
-  const newest = Array.from({ length: 2 * older.length + 1 }, () => CLUSTER_VERSION_MAX);
-  return pick(...newest, ...older.map(() => CLUSTER_VERSION_MAX - 1), ...older);
-}
-
 /** Sequences of up to `maxCommands` steps. */
 export function sequences(maxCommands: number): fc.Arbitrary<Sequence> {
   const step = fc
@@ -541,7 +532,6 @@ export function sequences(maxCommands: number): fc.Arbitrary<Sequence> {
     steps: fc.array(step, { minLength: 1, maxLength: maxCommands, size: 'max' }),
     drainsOften: fc.boolean(),
     isTight: pick(false, false, false, true),
-    clusterVersion: clusterVersions(),
     numbersLeft: pick(undefined, 0, 1, 3),
   });
 }

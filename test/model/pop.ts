@@ -182,15 +182,6 @@ function subscribedFromUs(subscription: Subscription, nowUs: number): number {
   }
 }
 
-/** Below cluster version 3, a lease from before its group began to conflate cannot be told from a conflated one. */
-export function conflateOlderLeases(queues: ModelQueues): void {
-  for (const queue of queues.values()) {
-    const cursors = queue.partitions.values().flatMap((partition) => partition.cursors);
-    for (const [group, cursor] of cursors)
-      cursor.lease &&= { ...cursor.lease, isConflated: conflates(queue, group) };
-  }
-}
-
 function conflates(queue: ModelQueue, group: string): boolean {
   return queue.groups.get(group)?.registration?.conflation === true;
 }

@@ -56,7 +56,7 @@ export function describeFailure(sequence: Sequence, title: string): string | und
       '',
       ...run.trace,
       '',
-      `drainsOften: ${sequence.drainsOften}, isTight: ${sequence.isTight}, clusterVersion: ${sequence.clusterVersion}, numbersLeft: ${sequence.numbersLeft}, steps: ${literal}`,
+      `drainsOften: ${sequence.drainsOften}, isTight: ${sequence.isTight}, numbersLeft: ${sequence.numbersLeft}, steps: ${literal}`,
     ].join('\n');
   }
 }

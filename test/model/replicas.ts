@@ -29,13 +29,13 @@ export class Replicas {
   #digestBefore = '';
   #frozen: FrozenState | undefined = undefined;
 
-  constructor(limits: Partial<EngineLimits>, clusterVersion = CLUSTER_VERSION_MAX) {
+  constructor(limits: Partial<EngineLimits>) {
     this.#limits = { ...ENGINE_LIMITS_DEFAULT, ...limits };
     this.#leader = this.#newEngine();
     this.#replica = this.#newEngine();
     this.open(START_US);
     this.#leader.planGenesis({ clusterId: [9, 9, 9, 9], hashKey: HASH_KEY });
-    this.#leader.planClusterVersion(clusterVersion);
+    this.#leader.planClusterVersion(CLUSTER_VERSION_MAX);
     this.close();
   }
 

@@ -47,7 +47,6 @@ export function modelCleanup(
   at: {
     readonly nowUs: number;
     readonly idleUs: number;
-    readonly keepsOffsets: boolean;
     /** True when the engine removed the partition of that number. */
     readonly isRemoved: (number: number | undefined) => boolean;
   },
@@ -57,7 +56,7 @@ export function modelCleanup(
       const hasDeadLetters = queue.deadLetters.some((it) => it.partition === partition.name);
       const isLeased = [...partition.cursors.values()].some((it) => isLive(it, at.nowUs));
       if (partition.logStart < tailOf(partition) || hasDeadLetters || isLeased) continue;
-      if (partition.paused.size > 0 || (at.keepsOffsets && partition.hadCondition)) continue;
+      if (partition.paused.size > 0 || partition.hadCondition) continue;
       const isSurelyIdle = at.nowUs - partition.touchedUs > at.idleUs;
       const mayBeIdle = at.nowUs - partition.activeUs >= at.idleUs;
       if (isSurelyIdle || (mayBeIdle && at.isRemoved(partition.number))) {

@@ -2,9 +2,8 @@
 
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import { formatUuid } from '@queen-ts/base';
-import { CLUSTER_VERSION_MAX, PUSH_STATUS, ZERO_ID } from '@queen-ts/protocol';
+import { PUSH_STATUS, ZERO_ID } from '@queen-ts/protocol';
 import type { Claim, Id128, Outcome, OutcomeOf, PopCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { AckLeasesCommand } from '@queen-ts/protocol/internal';
 import { modelAck } from './ack.ts';
 import type { ModelAckVerdict } from './ack.ts';
@@ -22,7 +21,7 @@ import type { Sequence, Step } from './operations.ts';
 import { ParkedPops } from './parked-pops.ts';
 import { packCommand } from './plain-commands.ts';
 import type { PlainAck, PlainCommand, PlainPush, PlainTransaction } from './plain-commands.ts';
-import { conflateOlderLeases, modelPop } from './pop.ts';
+import { modelPop } from './pop.ts';
 import { modelCleanup, modelRetention } from './retention.ts';
 import { runAdmin } from './run-admin.ts';
 import type { AdminOperation, Paused } from './run-admin.ts';
@@ -85,18 +84,13 @@ export class SequenceRun {
   constructor(sequence: Sequence) {
     this.#sequence = sequence;
     const limits = sequence.isTight ? TIGHT_LIMITS : {};
-    const { clusterVersion = CLUSTER_VERSION_MAX, numbersLeft } = sequence;
-    const isOld = numbersLeft !== undefined && clusterVersion >= SINCE_VERSION.wideNumbers;
-    const numberMin = isOld ? 2 ** 32 - 2 ** 24 - numbersLeft : 1;
-    this.#replicas = new Replicas({ ...LIMITS, ...limits, numberMin }, clusterVersion);
+    const { numbersLeft } = sequence;
+    const numberMin = numbersLeft === undefined ? 1 : 2 ** 32 - 2 ** 24 - numbersLeft;
+    this.#replicas = new Replicas({ ...LIMITS, ...limits, numberMin });
     this.#rows = new LogRows(this.#replicas.payloads);
     this.#parked = new ParkedPops(this.#model);
     this.#fairness = new Fairness(this.#model);
-    this.#translator = new Translator(
-      this.#model,
-      this.#deliveries,
-      this.#replicas.leader.clusterVersion,
-    );
+    this.#translator = new Translator(this.#model, this.#deliveries);
   }
 
   /** Runs the sequence and what must hold at its end. */
@@ -207,8 +201,7 @@ export class SequenceRun {
     while (!leader.planCleanup({ budget, idleUs }));
     const isRemoved = (number: number | undefined): boolean =>
       number !== undefined && leader.partitionName(number) === undefined;
-    const keepsOffsets = leader.clusterVersion >= SINCE_VERSION.keptOffsets;
-    modelCleanup(this.#model, { nowUs: this.#nowUs, idleUs, keepsOffsets, isRemoved });
+    modelCleanup(this.#model, { nowUs: this.#nowUs, idleUs, isRemoved });
     this.#compareListing();
     this.#close();
   }
@@ -287,8 +280,7 @@ export class SequenceRun {
     const described = describeCommand(command, this.#model);
     this.trace.push(described);
     const { leader } = this.#replicas;
-    if (leader.clusterVersion < SINCE_VERSION.leaseAcks) conflateOlderLeases(this.#model);
-    const mayUseLease = command.kind === 'ack' && leader.clusterVersion >= SINCE_VERSION.leaseAcks;
+    const mayUseLease = command.kind === 'ack';
     const byLease = mayUseLease ? asLeaseAck(this.#model, command, this.#nowUs) : undefined;
     if (mayUseLease && byLease !== undefined) return this.#planByLease(command, byLease);
     const packed = packCommand(command, HASH_KEY);
@@ -436,12 +428,11 @@ export class SequenceRun {
       const read = messages.map(({ offset, payload }) => ({ offset, payload }));
       this.#delivered.push({ claim, expected: read });
     });
-    if (this.#replicas.leader.clusterVersion >= SINCE_VERSION.attempts)
-      deepStrictEqual(
-        outcome.attempts?.[0]?.expiriesLeft,
-        expected.claims[0]?.expiriesLeft,
-        'suspect',
-      );
+    deepStrictEqual(
+      outcome.attempts?.[0]?.expiriesLeft,
+      expected.claims[0]?.expiriesLeft,
+      'suspect',
+    );
     this.#comparePopFrame(pop, outcome, expected);
     this.#noteServed(pop, outcome);
     this.#deliveries.add(pop, expected.claims, this.#model);

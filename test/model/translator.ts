@@ -2,7 +2,6 @@
 
 import { ACK_STATUS, NO_PARTITION } from '@queen-ts/protocol';
 import type { Id128, PopCommand, PopScope, Subscription } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Deliveries, DeliveredMessage, Delivery } from './deliveries.ts';
 import { GROUPS, labelsOf, PARTITIONS, QUEUES, TRANSACTION_IDS } from './operations.ts';
 import type { AckPart, Operation, PushPart } from './operations.ts';
@@ -59,13 +58,11 @@ const MISSING_PARTITION = 4_000_000;
 export class Translator {
   readonly #queues: ModelQueues;
   readonly #deliveries: Deliveries;
-  readonly #clusterVersion: number;
   #minted = 0;
   #payloads = 0;
   readonly #pushes: PlainPush[] = [];
 
-  constructor(queues: ModelQueues, deliveries: Deliveries, clusterVersion: number) {
-    this.#clusterVersion = clusterVersion;
+  constructor(queues: ModelQueues, deliveries: Deliveries) {
     this.#queues = queues;
     this.#deliveries = deliveries;
   }
@@ -107,17 +104,6 @@ export class Translator {
         const { mode } = operation;
         const queue = QUEUES[operation.queue]!;
         const options = { ...operation.options };
-        if (this.#clusterVersion < SINCE_VERSION.presets) {
-          for (const name of [
-            'preset',
-            'pauseOnFailure',
-            'maxExpiries',
-            'backoffJitterPercent',
-          ] as const)
-            delete options[name];
-        }
-        if (this.#clusterVersion < SINCE_VERSION.livePreset && options.preset === 'live')
-          delete options.preset;
         if (queue === QUEUES[2]) delete options.kafkaPartitions;
         // A lower number of lanes would be refused.
         const lanes = this.#queues.get(queue)?.options.kafkaPartitions ?? 0;
@@ -171,8 +157,7 @@ export class Translator {
     if (second !== undefined && second.group !== first?.group) acks.push(second);
     const push = items.length === 0 ? undefined : this.#push(items, false);
     if (acks.length === 0 && push === undefined) return undefined;
-    const isFenced = required !== null && this.#clusterVersion >= SINCE_VERSION.requiredLeases;
-    const leaseId = isFenced ? this.#deliveries.recent(required)?.leaseId : undefined;
+    const leaseId = required === null ? undefined : this.#deliveries.recent(required)?.leaseId;
     const requiredLeases = leaseId && [leaseId];
     return { kind: 'transaction', transactionId: this.mint(1), acks, push, requiredLeases };
   }

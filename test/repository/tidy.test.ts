@@ -89,6 +89,26 @@ describe('every source file', () => {
     );
   });
 
+  it('outside a folder of migrations compares no cluster version with one below 7', () => {
+    // `< 7` and `>= 7` also tell old versions apart. The one gate for them uses CLUSTER_VERSION_MIN.
+    const version = String.raw`[\w.#]*(cluster|request|data)Version\w*(\([^()]*\))?`;
+    const comparison = new RegExp(
+      String.raw`${version}(\s*\?\? \w+\))?\s*(([<>]=?|[!=]==)\s*[1-6]|(<|>=)\s*7)\b|\b[1-6]\s*([<>]=?|[!=]==)\s*${version}|hasClusterVersion\([1-7]\)`,
+      'i',
+    );
+    const old = [
+      'state.clusterVersion < 7',
+      '5 === this.#clusterVersion',
+      'hasClusterVersion(3)',
+      '(peers.requestVersion(id) ?? 0) >= 2',
+    ];
+    expect([...old, 'clusterVersion >= 8'].filter((it) => comparison.test(it))).toEqual(old);
+    const current = code.filter(
+      (file) => file.startsWith('packages/') && !/\/(legacy|migrations)\/|\.test\.ts$/.test(file),
+    );
+    expect(current.filter((file) => comparison.test(read(file)))).toEqual([]);
+  });
+
   it('gives every to-do an issue number', () => {
     const open = /\b(TODO|FIXME|XXX)\b(?!\(#\d+\))/;
     const own = relative(ROOT, import.meta.filename);

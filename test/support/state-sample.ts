@@ -15,10 +15,10 @@ const PARTITION = '1';
 /** Checks that a member has the sample. It should lead, or some reads go to another one. */
 export type SampleCheck = (client: HttpClient) => Promise<void>;
 
-/** Waits for the cluster version that the sample needs. It rises only while every member is up. */
+/** Waits until a member serves reads of the state. */
 export async function untilStateIsServed(client: HttpClient): Promise<void> {
   await eventually(
-    'cluster version 2',
+    'a read of KV',
     async () => (await client.request('GET', '/api/v1/kv/sample/row')).status === 200,
   );
 }

@@ -41,7 +41,7 @@ export interface CycleStart {
   readonly index: number;
   /** Wall time of the entry in microseconds; greater than that of every entry before. */
   readonly nowUs: number;
-  /** The wall clock in whole microseconds, for the entry's head. It needs cluster version 5. */
+  /** The wall clock in whole microseconds, for the entry's head. */
   readonly dateUs?: number | undefined;
   /** Expected payload size in bytes; the buffer grows when it is too small. */
   readonly payloadSizeHint: number;

@@ -525,8 +525,7 @@ export class Engine {
     this.#context.writesBegun += 1;
     outcomeBytes.clear();
     const isSameCommand = !request.isClientKey;
-    const { clusterVersion } = state;
-    if (!writeOutcome(outcomeBytes, outcome, { command, isSameCommand, clusterVersion })) return;
+    if (!writeOutcome(outcomeBytes, outcome, { command, isSameCommand })) return;
     const bytes = rememberedForm(this.#context, outcomeBytes.written());
     const owner = ownerOf(state, command.access);
     head.outcome(request, bytes, owner);

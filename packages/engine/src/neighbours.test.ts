@@ -9,6 +9,7 @@ import { delayedKey } from './features/timers/key.ts';
 import { Timers } from './features/timers/state.ts';
 import { dump, EngineDriver, jobsCommand, pushCommand, restoredFrom, setMode } from './testing.ts';
 import { ackCommand } from './testing/commands.ts';
+import { putJobRow } from './testing/jobs.ts';
 import { settleCommand } from './testing/pop-mode.ts';
 
 const OTHER = 'aaaaaaaa-0000-4000-8000-000000000001';
@@ -346,7 +347,7 @@ describe('at the limit of partitions', () => {
   );
 });
 
-describe.each([6, 7])('large job records at cluster version %s', (version) => {
+describe('large job records', () => {
   const COMMAND_BYTES = 1024 * 1024;
 
   function grow(driver, { messages }) {
@@ -362,26 +363,18 @@ describe.each([6, 7])('large job records at cluster version %s', (version) => {
     const scene = start({ commandBytesMax: COMMAND_BYTES }, 5);
     const { driver, engine, pass } = scene;
     driver.push(range(100).map((i) => ({ queue: 'q', partition: 'p', id: `queen-job:j${i}` })));
-    const terms = { queue: 'q', partition: 'p', ttlSeconds: 600, keepSeconds: 600 };
-    const value = JSON.stringify({ state: 'waiting', ...terms, more: 'x'.repeat(length) });
-    const put = { op: 'put', ns: 'queen-jobs', value, ttlSeconds: 600, required: false };
-    for (const i of range(100)) driver.plan({ kind: 'kv', ops: [{ ...put, key: `j${i}` }] });
-    driver.cycle(() => engine.planClusterVersion(version));
+    for (const i of range(100))
+      putJobRow(driver, `j${i}`, { partition: 'p', more: 'x'.repeat(length) });
+    driver.cycle(() => engine.planClusterVersion(7));
     pass(1);
     return { ...scene, counts: scene.engine.state.feature(Jobs).lists.counts };
   }
 
-  test.each(['ordered', 'pop mode'])('shorten a pop only if they are in memory: %s', (mode) => {
+  test.each(['ordered', 'pop mode'])('do not shorten a pop: %s', (mode) => {
     const { driver, engine, counts } = startLarge();
     if (mode === 'pop mode') setMode(driver, { group: 'g' });
-    const sizes = [];
-    while (sizes.at(-1) !== 0)
-      sizes.push(driver.pop({ queue: 'q', group: 'g', batch: 100, autoAck: true }).messages.length);
-    expect([sizes[0] < 100, sizes.reduce((a, b) => a + b), counts[2]]).toEqual([
-      version === 6,
-      100,
-      100,
-    ]);
+    const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 100, autoAck: true });
+    expect([messages.length, counts[2]]).toEqual([100, 100]);
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 
@@ -406,34 +399,29 @@ describe.each([6, 7])('large job records at cluster version %s', (version) => {
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 
-  test.each(['ordered', 'pop mode'])(
-    'that have grown take an ack with errors, if need be in parts: %s',
-    (mode) => {
-      const { driver, counts } = startLarge(1);
-      if (mode === 'pop mode') setMode(driver, { group: 'g' });
-      const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 100 });
-      grow(driver, { messages });
-      const items = messages.map((it) => ({
-        ...it,
-        partition: it.partitionNumber,
-        status: 'dlq',
-        error: 'no',
-      }));
-      const commandOf = (some) =>
-        mode === 'ordered'
-          ? ackCommand(some, { group: 'g', hashKey: driver.hashKey })
-          : settleCommand(some, 'g');
-      const outcome = driver.cycle(() => driver.engine.plan(commandOf(items)));
-      expect(outcome.code).toBe(version === 6 ? 'too_large' : undefined);
-      if (version === 6) driver.plan(commandOf(items.slice(0, 5)));
-      expect(counts[3]).toBe(version === 6 ? 5 : 100);
-    },
-  );
+  test.each(['ordered', 'pop mode'])('that have grown take an ack with errors: %s', (mode) => {
+    const { driver, counts } = startLarge(1);
+    if (mode === 'pop mode') setMode(driver, { group: 'g' });
+    const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 100 });
+    grow(driver, { messages });
+    const items = messages.map((it) => ({
+      ...it,
+      partition: it.partitionNumber,
+      status: 'dlq',
+      error: 'no',
+    }));
+    driver.plan(
+      mode === 'ordered'
+        ? ackCommand(items, { group: 'g', hashKey: driver.hashKey })
+        : settleCommand(items, 'g'),
+    );
+    expect(counts[3]).toBe(100);
+  });
 
-  test('are swept over several entries if they are in memory', () => {
+  test('are swept in a few entries', () => {
     const { driver, engine, pass, counts } = startLarge();
     driver.deleteQueue('q');
-    expect([pass(1).length > 10, counts[0]]).toEqual([version === 6, 0]);
+    expect([pass(1).length > 10, counts[0]]).toEqual([false, 0]);
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 });

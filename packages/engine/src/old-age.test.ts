@@ -32,12 +32,12 @@ const position = (driver: EngineDriver, fields = {}) =>
     ],
   });
 
-describe.each([1, 3, 5])('at cluster version %d', (version) => {
+describe('an old cluster', () => {
   test.each([
     [2 ** 31 - 2, 2 ** 31],
     [NUMBER_END - 4, 2 ** 32],
   ])('numbers from %d on work and survive a checkpoint, around second %d', (numberMin, second) => {
-    const driver = new EngineDriver({ numberMin }, version);
+    const driver = new EngineDriver({ numberMin });
     driver.nowUs = (second - 1) * 1e6;
     for (const queue of ['a', 'b', 'c', 'd']) {
       expect(
@@ -99,7 +99,8 @@ test.each(['ordered', 'pop'] as const)(
   },
 );
 
-describe('at the end of the 32-bit numbers, below cluster version 5', () => {
+// Below cluster version 5 no counter continues in its wide range, which is the short way to spend them all.
+describe('with spent counters', () => {
   const REFUSAL = { message: expect.stringContaining('no number left') };
 
   /** Takes the last number of each counter, and leaves the message `y` pending. */
@@ -139,8 +140,7 @@ describe('at the end of the 32-bit numbers, below cluster version 5', () => {
 
   test('raising the version makes room', () => {
     const { driver, pop } = spent();
-    expect(numbersUsed(driver.engine.state).partition).toBe(1);
-    driver.cycle(() => driver.engine.planClusterVersion(5));
+    driver.cycle(() => driver.engine.planClusterVersion(7));
     expect(Math.max(...Object.values(numbersUsed(driver.engine.state)))).toBeLessThan(0.01);
     driver.push({ queue: 'other' });
     expect(driver.pop({ queue: 'other' }).messages).toMatchObject([{ partitionNumber: 2 ** 43 }]);

@@ -3,13 +3,14 @@
 export { handedOver } from './features/site/feature.ts';
 export { commandKinds, priorityOf } from './commands/command-traits.ts';
 export type { Priority } from './features/feature.ts';
+export { capabilitiesAt } from './features/cluster-version/capabilities.ts';
 export { SINCE_VERSION } from './features/cluster-version/table.ts';
 export { copyMessage, copySizeMax } from './block/block-copy.ts';
 export { BlockLayout } from './block/block-layout.ts';
 export { unescape } from './json/strings.ts';
 export { openFrames } from './block/sealing.ts';
 export { decodeBase64 } from './features/timers/base64.ts';
-export { asAppends, splitAppends } from './entry/appends.ts';
+export { asAppends } from './entry/appends.ts';
 export type { AppendsEffect } from './entry/effects.ts';
 export { singleEffects } from './entry/single-effects.ts';
 export type { SingleEffect } from './entry/single-effects.ts';

@@ -124,8 +124,6 @@ export interface HotEdge extends HotEdgeParts {
   readonly counters: EdgeCounters;
   readonly encryption: Encryption;
   readonly receipts: Receipts;
-  /** Whether this node has seen the cluster reach a version. Cheap once it has. */
-  readonly hasClusterVersion: (version: number) => boolean;
   readonly pushBudget: ByteBudget;
   readonly ackBudget: ByteBudget;
   readonly controlBudget: ByteBudget;
@@ -154,7 +152,6 @@ export interface Edge extends HotEdge, Omit<EdgeParts, keyof HotEdgeParts | 'eph
 
 /** How a thread learns what the hot routes need to know about the cluster besides their broker. */
 export interface ClusterSources {
-  readonly admin: { view(): { readonly clusterVersion: number } };
   readonly newestKeys: KeyReader;
   readonly keys: KeySource;
   readonly watches: WatchSource;
@@ -178,7 +175,6 @@ export function createEdge(parts: EdgeParts): Edge {
       deadlineUs: deadlineIn(hot, parts.config.statementTimeoutMs),
     });
   const hot: HotEdge = createHotEdge(parts, {
-    admin,
     newestKeys,
     keys,
     watches: watched.connect(),
@@ -197,13 +193,12 @@ export function createEdge(parts: EdgeParts): Edge {
 
 /** Builds the edge of a worker thread. */
 export function createHotEdge(parts: HotEdgeParts, sources: ClusterSources): HotEdge {
-  const { admin, newestKeys } = sources;
+  const { newestKeys } = sources;
   const { broker, clock, config, sharedLimits: shared } = parts;
   const { admitBytesMax, admitHoldMs: holdMs } = config;
   const controlBytesMax = fitted(config, CONTROL_BYTES_MAX);
   const accessControl = parts.accessControl ?? new AccessControl(config, clock, parts.log);
   if (accessControl.authenticator) accessControl.authenticator.clients.keys.source = sources.keys;
-  let clusterVersion = 0;
   return {
     ...parts,
     onInternalError: parts.onInternalError ?? new InternalErrors(parts).report,
@@ -212,10 +207,8 @@ export function createHotEdge(parts: HotEdgeParts, sources: ClusterSources): Hot
     ids: new UuidMinter(clock, parts.rng),
     accessControl,
     counters: new EdgeCounters(),
-    encryption: new Encryption({ broker, admin, clock }, config),
+    encryption: new Encryption({ broker, clock }, config),
     receipts: new Receipts({ broker, clock, newestKeys }),
-    hasClusterVersion: (version) =>
-      version <= clusterVersion || version <= (clusterVersion = admin.view().clusterVersion),
     pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs, shared: shared?.pushBytes }),
     ackBudget: new ByteBudget({ bytesMax: controlBytesMax, holdMs, shared: shared?.ackBytes }),
     controlBudget: new ByteBudget({

@@ -118,21 +118,6 @@ describe.each([false, true])('with encryption %s', (encryptionEnabled) => {
   });
 });
 
-test('at cluster version 6, what needs version 7 is refused and changes nothing', async () => {
-  const node = await start({}, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 });
-  await node.submit('a');
-  const [message] = await node.pop();
-  const refused = [
-    await node.ack(message, { result: text(56 * 1024) }),
-    await node.post('/jobs/a/complete', { leaseId: message.leaseId, result: text(56 * 1024) }),
-    await node.submit({ payload: text(2 ** 20), delayMs: 1 }),
-    await node.post('/jobs/a/cancel?force=true'),
-    await node.send('DELETE', '/jobs?queue=q'),
-  ];
-  expect(refused.map(({ code }) => code)).toEqual(refused.map(() => 'cluster_version'));
-  expect(await idsOf(node, '&state=running')).toBe('a');
-});
-
 test.each(['ordered', 'pop'])('a forced cancellation ends the lease: %s', async (mode) => {
   const node = await start({}, mode);
   if (mode === 'pop')

@@ -12,9 +12,6 @@ const tokenOf = (claims: object): string =>
   signedToken(JWT_SECRET, { sub: 'tester', role: 'admin', ...claims });
 const text = (length: number): string => 'x'.repeat(length);
 
-/** The log takes no results at this version. */
-const VERSION_6 = { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 };
-
 async function small(tenant?: string, mode = 'ordered', more = {}) {
   const env = {
     ...more,
@@ -172,35 +169,6 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     for (const id of ids.slice(-2)) expect(results).toContain(resultOf(id));
     expect((await node.operator.get('/resources/state-budget')).usedRatio).toBeLessThan(1.1);
     expect((await node.put('sessions')).status).toBe(200);
-  });
-
-  test('at cluster version 6, large results use up the reserve, and then the record says so', async () => {
-    const node = await small(undefined, mode, VERSION_6);
-    await node.submit({ id: 'open', queue: 'other' }, 'a', 'b', 'c', 'd', 'e', 'f');
-    await fill(node, (_, length) => blocked('large', length));
-    const result = text(40_000);
-    const next = async () => (await node.pop('batch=1'))[0];
-    await node.ack(await next(), { result });
-    expect((await node.ack(await next(), { result })).status).toBe(200);
-    const early = await next();
-    const complete = (id: string, { leaseId, receipt }) =>
-      node.post(`/jobs/${id}/complete`, receipt ? { receipt, result } : { leaseId, result });
-    await complete('c', early);
-    await node.ack(early);
-    expect(await complete('c', early)).toMatchObject({ status: 507, code: 'state_full' });
-    await node.ack(await next(), { result: 'short' });
-    expect(await node.job('a')).toMatchObject({ state: 'completed', result });
-    const error = expect.stringMatching(/result was not stored.*budget/);
-    for (const id of ['b', 'c'])
-      expect(await node.job(id)).toMatchObject({ state: 'completed', resultLost: true, error });
-    await expect(node.queen.job('b').result()).rejects.toMatchObject({ code: 'job_result_lost' });
-    expect((await node.job('d')).result).toBe('short');
-    expect((await node.put('sessions')).status).toBe(200);
-
-    await node.send('DELETE', '/resources/queues/large');
-    await node.clock.advance(1000);
-    expect((await complete('c', early)).status).toBe(200);
-    expect((await node.job('c')).result).toBe(result);
   });
 });
 

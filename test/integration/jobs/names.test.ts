@@ -146,13 +146,6 @@ test('missingDependency spares the dependants of a refused item, and takes only 
   expect(await submit({ missingDependency: true })).toMatchObject({ status: 400 });
 });
 
-test.each(['/jobs', '/transaction'])('%s refuses missingDependency at version 6', async (path) => {
-  const { post, job } = await start({}, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 });
-  const item = itemOf({ id: 'a', dependsOn: ['none'], missingDependency: 'fail' });
-  expect((await post(path, { jobs: [item] })).text).toContain('cluster_version');
-  expect((await job('a')).status).toBe(404);
-});
-
 test("a job does not get a subject's job as the dependency whose id was refused", async () => {
   const { server, as } = await secured();
   await (await as('eve')).submit({ id: 'report', partition: 'eve/1' });

@@ -67,8 +67,3 @@ it('keeps a refused run for later', async () => {
   await s.clock.advance(9000);
   expect(await schedules.get('s')).toMatchObject({ runs: 2, lastError: null });
 });
-
-it('is refused before cluster version 7', async () => {
-  const s = await start({}, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 });
-  expect(await s.send('PUT', '/schedules/s', EVERY)).toMatchObject({ code: 'cluster_version' });
-});

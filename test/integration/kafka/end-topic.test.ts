@@ -30,11 +30,3 @@ test('workers keep their messages, and offsets go on when it becomes a topic aga
   });
   expect((await popped(cluster.first, 't')).map(({ data }) => data)).toEqual([0, 1, 2, 3]);
 });
-
-test('it needs cluster version 4', async () => {
-  await using cluster = await KafkaNodes.start(1, { QUEEN_RAFT_MAX_CLUSTER_VERSION: 3 });
-  await makeTopic(cluster.first, 't');
-  await expect(makeTopic(cluster.first, 't', { kafkaPartitions: 0 })).rejects.toThrow(
-    'from cluster version 4',
-  );
-});

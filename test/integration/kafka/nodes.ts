@@ -58,14 +58,9 @@ export class KafkaNodes implements AsyncDisposable {
       ...(typeof env === 'function' ? env(nodeId) : env),
     }));
     await Promise.all(peers.map(({ id }) => started.startNode(id)));
-    const wanted = Math.min(
-      ...peers.map(({ id }) =>
-        Number(started.#envOf(id)['QUEEN_RAFT_MAX_CLUSTER_VERSION'] ?? CLUSTER_VERSION_MAX),
-      ),
-    );
     await eventually('the cluster version', async () => {
       const versions = await Promise.all(started.nodes.map((node) => metricOf(node, VERSION)));
-      return versions.every((version) => version >= wanted);
+      return versions.every((version) => version >= CLUSTER_VERSION_MAX);
     });
     return started;
   }

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import {
   ERROR,
-  FIND_COORDINATOR,
   INIT_PRODUCER_ID,
   LEAVE_GROUP,
   METADATA,
@@ -122,18 +121,6 @@ test('a member that has just failed leads no partition, but stays listed for lib
   await eventually('two replicas', async () => (await replicas()) === 2);
   for (const { brokers } of [await metadata(), await metadata([])]) expect(brokers).toHaveLength(3);
   await cluster.startNode(3);
-});
-
-test('below cluster version 4 there is no coordinator, and the reason is given @slow', async () => {
-  await using held = await KafkaNodes.start(1, { QUEEN_RAFT_MAX_CLUSTER_VERSION: 3 });
-  const client = await held.first.connect();
-  const found = await client.request(FIND_COORDINATOR, { keyType: 1, key: 'a' }, 3);
-  expect([found.errorCode, found.errorMessage]).toEqual([
-    15,
-    expect.stringContaining('cluster version 4'),
-  ]);
-  const init = { transactionalId: 'a', transactionTimeoutMs: 1000 };
-  expect(await client.request(INIT_PRODUCER_ID, init)).toMatchObject({ errorCode: 15 });
 });
 
 test('encrypted batches in a segment and in the log commit after a restart, but not from a backup that lacks one @slow', async () => {

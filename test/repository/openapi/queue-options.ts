@@ -8,7 +8,6 @@ import {
   offValueOf,
   PRESETS,
   QUEUE_OPTION_LIST,
-  SINCE_VERSION,
 } from '@queen-ts/protocol/internal';
 
 const UNUSED = QUEUE_OPTION_LIST.filter(({ section }) => section === 'unused');
@@ -79,10 +78,9 @@ export function renderReference(page: string): string {
     if (after === undefined) throw new Error(`the reference of queue options lacks ${marker}`);
     const lines = rows.map((row) => {
       const usual = describeDefault(row).replace(/^".*"$/, '`$&`');
-      const version = row.since === undefined ? 1 : SINCE_VERSION[row.since];
-      return `| \`${row.name}\` | ${usual} | ${version} | ${describeOption(row)} |\n`;
+      return `| \`${row.name}\` | ${usual} | ${describeOption(row)} |\n`;
     });
-    const head = '| Option | Default | Version | Meaning |\n| - | - | - | - |\n';
+    const head = '| Option | Default | Meaning |\n| - | - | - |\n';
     text = `${before}${marker}\n\n${head}${lines.join('')}${after.replace(/^\s*(\|.*\n)+/, '')}`;
   }
   return text;

@@ -50,15 +50,22 @@ describe.each(NAMES)('%s', (name) => {
     expect(restored.digest()).toBe(history.digest);
     expect(dump(restored)).toEqual(dump(whole));
   });
+
+  it('goes on to the same rows after its checkpoint is written in the newest form', () => {
+    const options = optionsFor(history);
+    const restore = (pieces: Iterable<Uint8Array>): Engine => {
+      const restorer = new EngineRestorer(options);
+      for (const piece of pieces) if (piece.length > 0) restorer.accept(piece);
+      return restorer.finish();
+    };
+    const engines = [restore(history.pieces), restore(restore(history.pieces).freeze().pieces())];
+    for (const engine of engines)
+      for (const entry of history.entries) if (entry.index > history.frozenAt) engine.apply(entry);
+    expect(engines[1].digest()).toBe(history.digest);
+    expect(dump(engines[1])).toEqual(dump(engines[0]));
+  });
 });
 
-it('a state that uses no newer feature has the checkpoint of version 0.1, byte for byte', () => {
-  const history = readHistory('version-0.1.history');
-  const restorer = new EngineRestorer(optionsFor(history));
-  for (const piece of history.pieces) restorer.accept(piece);
-  const pieces = [...restorer.finish().freeze().pieces()];
-  expect(Buffer.concat(pieces).toString('hex')).toBe(Buffer.concat(history.pieces).toString('hex'));
-});
 
 it('the keys of links, which no dump shows, are found in a checkpoint and in the log after it', () => {
   const history = readHistory('cluster-version-6-links.history');

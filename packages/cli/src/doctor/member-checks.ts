@@ -168,7 +168,7 @@ function checkCounters({ members }: ClusterMembers): Finding {
   const detail = `${Math.floor(ratio * 100)}% of the ${kind} numbers are used`;
   if (ratio <= NUMBERS_USED_MAX) return { status: 'ok', detail };
   const fix =
-    'Upgrade every member: cluster version 5 has far more numbers (docs/operating/runbook.md#queennumbersrunningout).';
+    'Find what creates so many, and reuse them instead (docs/operating/runbook.md#queennumbersrunningout).';
   return { status: ratio < 1 ? 'warn' : 'fail', detail, fix };
 }
 

@@ -55,7 +55,7 @@ export type ClusterMembers = {
   term: number;
   self: number;
   complete: boolean;
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
   members: MemberFacts[];
 };
@@ -450,7 +450,7 @@ export type History = {
   stepSeconds: number;
   /** False if a member is missing or a step left queues out. */
   complete: boolean;
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
   points: HistoryPoint[];
 };
@@ -1019,7 +1019,7 @@ export type QueueOps = {
   queues: string[];
   /** False if a member is missing or a step left queues out. */
   complete: boolean;
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
 };
 
@@ -1114,8 +1114,8 @@ export interface QueueOptions {
   kafkaCleanup?: boolean;
   /**
    * Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and
-   * `events` pauses the partition. `live` (cluster version 6) keeps messages for a day and expects no
-   * consumer. Options that you set win. Only when set.
+   * `events` pauses the partition. `live` keeps messages for a day and expects no consumer. Options that
+   * you set win. Only when set.
    */
   preset?: 'jobs' | 'events' | 'live';
   /** Pauses the partition for the group instead of giving a message up. Only when set. */
@@ -1155,7 +1155,7 @@ export type QueueRates = {
   rangeSeconds: number;
   /** False if a member is missing or a step left queues out. */
   complete: boolean;
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
   queues: QueueRate[];
 };
@@ -1369,7 +1369,7 @@ export type StatusAnalytics = {
   interval: 'hour';
   from: string;
   to: string;
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
 };
 
@@ -1428,7 +1428,7 @@ export type StatusSummary = {
   /** Empty for a tenant, and for a token with grants. */
   workers: WorkerRow[];
   errors: { ackFailed: number; dlqMessages: number };
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing?: number[];
 };
 
@@ -1498,7 +1498,7 @@ export type SystemMetrics = {
     }[];
   }[];
   pointCount: number;
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
 };
 
@@ -1630,7 +1630,7 @@ export type WorkerMetrics = {
     totalDlq: number;
     pendingMessages: number;
   };
-  /** Members that did not respond in time, or run at cluster version 1. */
+  /** Members that did not respond in time. */
   nodesMissing: number[];
 };
 

@@ -26,7 +26,7 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
     values: ['jobs', 'events', 'live'],
     mayRemove: true,
     section: 'presets',
-    text: 'Other defaults: retries with growing waits for about a day. Then jobs makes a dead letter, and events pauses the partition. live (cluster version 6) keeps messages for a day and expects no consumer. Options that you set win.',
+    text: 'Other defaults: retries with growing waits for about a day. Then jobs makes a dead letter, and events pauses the partition. live keeps messages for a day and expects no consumer. Options that you set win.',
   },
   leaseTime: {
     default: 300,

@@ -1,7 +1,6 @@
-// Tests records that are larger than a piece. They are stored in parts from cluster version 3 on,
-// and kept out of the state before that.
+// Tests records that are larger than a piece. They are stored in parts.
 
-import { clusterVersionOf, STREAM_LIMITS } from '@queen-ts/protocol';
+import { STREAM_LIMITS } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { EngineRestorer } from '../engine-restorer.ts';
 import { pushCommand } from '../testing/commands.ts';
@@ -24,8 +23,8 @@ function restored({ payloads, limits }, pieces) {
   return restorer.finish();
 }
 
-function withValue(clusterVersion, valueBytes) {
-  const driver = new EngineDriver({}, clusterVersion);
+function withValue(valueBytes) {
+  const driver = new EngineDriver();
   driver.checksRows = false;
   const query = { name: 'n', sourceQueue: 'q', configHash: 'a', mintedId: driver.mintId() };
   const { queryId } = driver.plan({ kind: 'registerStream', ...query });
@@ -33,31 +32,23 @@ function withValue(clusterVersion, valueBytes) {
   // The small rows fill the piece before the large one almost to its end.
   const ops = Array.from({ length: 55 }, (_, i) => ({ key: `a${i}`, value: '1'.repeat(1000) }));
   ops.push({ key: 'k'.repeat(STREAM_LIMITS.keyBytes), value: '7'.repeat(valueBytes) });
-  const cycle = { kind: 'streamCycle', queryId, partition: 1, ops };
-  driver.plan(cycle);
-  return { driver, cycle };
+  driver.plan({ kind: 'streamCycle', queryId, partition: 1, ops });
+  return { driver };
 }
 
 describe('the largest value of a stream', () => {
   it('is restored from a checkpoint', () => {
-    const { driver } = withValue(3, STREAM_LIMITS.valueBytes);
+    const { driver } = withValue(STREAM_LIMITS.valueBytes);
     const pieces = piecesOf(driver);
     const again = piecesOf({ engine: restored(driver, pieces) });
     expect(Buffer.concat(again).equals(Buffer.concat(pieces))).toBe(true);
-  });
-
-  it('needs cluster version 3, and the largest one of version 2 needs no parts', () => {
-    expect(clusterVersionOf(withValue(3, 952 * 1024 + 1).cycle)).toBe(3);
-    const { driver, cycle } = withValue(2, 952 * 1024);
-    expect(clusterVersionOf(cycle)).toBe(2);
-    expect(restored(driver, piecesOf(driver)).digest()).toBe(driver.engine.digest());
   });
 });
 
 describe('a remembered result of more than a MiB', () => {
   /** A push with a key, of which all items but one get an error text. */
-  function pushed(clusterVersion) {
-    const driver = new EngineDriver({ queuesMax: 1 }, clusterVersion);
+  function pushed() {
+    const driver = new EngineDriver({ queuesMax: 1 });
     driver.checksRows = false;
     const items = Array.from({ length: 8000 }, (_, i) => ({ queue: i === 0 ? 'q' : 'other' }));
     const command = pushCommand(items, { idBase: driver.mintId(8000), hashKey: driver.hashKey });
@@ -65,19 +56,13 @@ describe('a remembered result of more than a MiB', () => {
     const first = driver.cycle(() => driver.engine.plan(command, request));
     const engine = restored(driver, piecesOf(driver));
     engine.openCycle({ index: 9, nowUs: driver.nowUs + 1, payloadSizeHint: 0 });
-    return { first, repeat: engine.plan(command, request), entry: engine.closeCycle() };
+    return { first, repeat: engine.plan(command, request) };
   }
 
   it('is given to a repeat after a checkpoint', () => {
-    const { first, repeat } = pushed(3);
+    const { first, repeat } = pushed();
     expect(Buffer.compare(repeat.statuses, first.statuses)).toBe(0);
     expect(repeat.errors.get(7999).message).toBe(first.errors.get(7999).message);
-  });
-
-  it('is not kept at cluster version 2, and a repeat still has no effect', () => {
-    const { repeat, entry } = pushed(2);
-    expect(repeat).toMatchObject({ kind: 'refused', code: 'result_not_kept' });
-    expect(entry).toBeUndefined();
   });
 });
 

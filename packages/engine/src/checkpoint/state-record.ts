@@ -16,7 +16,7 @@ import type { RowCounts } from '../state/checkpoint-format.ts';
 import type { State } from '../state/state.ts';
 
 /** The format version that introduced each kind of row. */
-const SINCE_VERSION: Partial<Record<keyof RowCounts, number>> = {
+const FIRST_FORMAT: Partial<Record<keyof RowCounts, number>> = {
   ephemeralQueues: 4,
   handouts: 5,
   featureRecords: 6,
@@ -24,7 +24,7 @@ const SINCE_VERSION: Partial<Record<keyof RowCounts, number>> = {
 
 /** The counts that the first record has in a version. */
 function countNames(version: number): (keyof RowCounts)[] {
-  return ROW_COUNT_NAMES.filter((name) => version >= (SINCE_VERSION[name] ?? 0));
+  return ROW_COUNT_NAMES.filter((name) => version >= (FIRST_FORMAT[name] ?? 0));
 }
 
 /** Writes the first record. */

@@ -100,9 +100,3 @@ export function takePiece(writer: ByteWriter): Uint8Array {
 
 /** The largest piece that a store takes, in bytes. */
 export const STORED_PIECE_BYTES_MAX = 1_048_576;
-
-/**
- * The largest value that fits in a piece without parts, allowing for earlier records and its own
- * key and framing.
- */
-export const UNPARTED_VALUE_BYTES_MAX = STORED_PIECE_BYTES_MAX - PIECE_BYTES - 8192;

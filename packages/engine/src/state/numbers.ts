@@ -1,9 +1,9 @@
-// The counters that number queues, groups, partitions and dead letters. A number is never reused. Below cluster version 5
-// it has 32 bits. From then on, a counter that has used those continues in a wide range (ADR 0081).
+// The counters that number queues, groups, partitions and dead letters. A number is never reused. A counter
+// that has used its 32-bit numbers continues in a wide range (ADR 0081).
 
 import { WIDE_PARTITIONS } from '@queen-ts/base/internal';
 import type { Refused } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { hasWideNumbers } from '../legacy/old-versions/index.ts';
 import type { State } from './state.ts';
 
 /** What has a number. */
@@ -35,7 +35,7 @@ export function startNumbersAt(state: State, number: number): void {
 
 /** Moves each counter that has used its 32-bit numbers to its wide range. Every node calls it after each entry. */
 export function widenNumbers(state: State): void {
-  if (state.clusterVersion < SINCE_VERSION.wideNumbers) return;
+  if (!hasWideNumbers(state)) return;
   state.nextQueue = widened(state.nextQueue, 'queue');
   state.nextGroup = widened(state.nextGroup, 'group');
   state.nextPartition = widened(state.nextPartition, 'partition');
@@ -46,13 +46,12 @@ function widened(next: number, kind: Numbered): number {
   return next < NUMBER_END ? next : Math.max(next, WIDE_NUMBERS[kind].from);
 }
 
-/** The used part of the numbers that the cluster version allows, from 0 to 1. */
+/** The used part of the numbers, from 0 to 1. */
 export function numbersUsed(state: State): Record<Numbered, number> {
   const used = (next: number, kind: Numbered): number => {
     const { from, end } = WIDE_NUMBERS[kind];
-    const wideCount = state.clusterVersion < SINCE_VERSION.wideNumbers ? 0 : end - from;
     const taken = next < from ? next : NUMBER_END + next - from;
-    return Math.min(1, (taken - 1) / (NUMBER_END - 1 + wideCount));
+    return Math.min(1, (taken - 1) / (NUMBER_END - 1 + end - from));
   };
   return {
     queue: used(state.nextQueue, 'queue'),
@@ -84,7 +83,7 @@ function isSpent(next: number, kind: Numbered): boolean {
 /** The refusal of a command that needs a number from a spent counter. */
 export function noNumberLeft(kind: Numbered): Refused {
   const what = kind === 'deadLetter' ? 'dead letter' : kind;
-  const message = `the cluster has no number left for another ${what} at its cluster version: complete the upgrade (docs/operating/runbook.md#queennumbersrunningout)`;
+  const message = `the cluster has no number left for another ${what} (docs/operating/runbook.md#queennumbersrunningout)`;
   // The other limits on queues and groups have this code too.
   const code = kind === 'queue' || kind === 'group' ? 'bad_request' : 'state_full';
   return { kind: 'refused', code, message };

@@ -15,7 +15,6 @@ import type {
   Refused,
   TransactionCommand,
 } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Subject } from '../tables/result-subjects.ts';
 import { writeNextLinks } from './block-links.ts';
 import { ColdSweep, LoadWait } from './cold-sweep.ts';
@@ -278,7 +277,6 @@ export class PlanContext {
 
   /** Declares that the command's outcome holds a partition's name, ids or reasons, which its erasure must remove. */
   mention(queue: string, partition: string): void {
-    if (this.state.clusterVersion < SINCE_VERSION.erasableResults) return;
     const entity = entityOf(this.state, this.scope.tenant, partition);
     const last = this.subjects.at(-1);
     if (last?.entity !== entity || last.queue !== queue) this.subjects.push({ entity, queue });
@@ -302,7 +300,7 @@ export class PlanContext {
   /** Writes an effect to the entry and applies it. */
   emit(effect: Effect): void {
     this.writesBegun += 1;
-    this.head.effect(effect, this.state.clusterVersion >= SINCE_VERSION.sharedTerms);
+    this.head.effect(effect);
     this.checkStepBytes();
     this.activity?.noteEffect(this.state, effect);
     const updateJobs = this.state.jobCount === 0 ? undefined : this.jobs.observe(effect);

@@ -1,7 +1,7 @@
 // The transaction ids of all queues (ADR 0016). Queues that remember ids for a similar time form a class with an index of
 // its own, so one queue's week does not keep another's ids. It is derived: replicas may expire ids at different times.
 
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { hasIdClasses } from '../legacy/old-versions/index.ts';
 import { DedupIndex } from '../tables/dedup-index.ts';
 import type { DedupMemory, FrozenDedup, IdColumns } from '../tables/dedup-index.ts';
 import { MaxCounter } from '../tables/max-counter.ts';
@@ -99,8 +99,8 @@ export class RememberedIds {
   }
 
   /** The index that takes a queue's new ids. */
-  indexOf(queue: QueueState, clusterVersion: number): DedupIndex {
-    return this.use(clusterVersion < SINCE_VERSION.idClasses ? SHARED_CLASS : queue.idClass);
+  indexOf(queue: QueueState, state: { readonly clusterVersion: number }): DedupIndex {
+    return this.use(hasIdClasses(state) ? queue.idClass : SHARED_CLASS);
   }
 
   /** The index of a class that is about to get ids. */

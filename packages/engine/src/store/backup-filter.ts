@@ -5,9 +5,8 @@ import { LANE_SERIES_FROM } from '@queen-ts/base/internal';
 import type { EntryHead, IsLive } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
-import { laneNumber, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { laneNumber } from '@queen-ts/protocol/internal';
 import { batchOf, rangeOf } from '../features/kafka-transactions/state.ts';
-import { Quotas } from '../features/quotas/state.ts';
 import { laneRangesOf } from '../messaging/lanes/apply.ts';
 import { keptPartOf } from '../messaging/retention/kept-part.ts';
 import type { KeptPart } from '../messaging/retention/kept-part.ts';
@@ -24,18 +23,10 @@ export interface BackupFilter {
   readonly keep: (entry: EntryHead) => KeptPart;
 }
 
-/**
- * Builds a filter that keeps all that the state at the end of this read, or any later one, refers to. Without
- * segments, filtering would rewrite all retained data on the core thread, so it then ends at the last deletion of a
- * tenant, and is undefined if there was none.
- */
-export function* readBackupFilter({ state }: EngineView): Read<BackupFilter | undefined> {
-  const hasSegments = state.clusterVersion >= SINCE_VERSION.segments;
-  const lastIndex = hasSegments
-    ? state.closedIndex
-    : state.feature(Quotas).deletions.at(-1)?.entryIndex;
-  if (lastIndex === undefined) return undefined;
-  const hasLanes = hasSegments && state.lanes.count > 0;
+/** Builds a filter that keeps all that the state at the end of this read, or any later one, refers to. */
+export function* readBackupFilter({ state }: EngineView): Read<BackupFilter> {
+  const lastIndex = state.closedIndex;
+  const hasLanes = state.lanes.count > 0;
   const retained = yield* copyRetained(state);
   return {
     lastIndex,

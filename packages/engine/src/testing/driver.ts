@@ -11,15 +11,16 @@ import {
   MINTED_TXN,
   PUSH_STATUS,
   splitContent,
+  EntryWriter,
 } from '@queen-ts/protocol';
 import type { RequestId } from '@queen-ts/protocol';
 import { isMarked, stepAt } from '@queen-ts/protocol/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type {
   AdminCommand,
   BlockSpan,
   Command,
   ConfigureOutcome,
+  Effect,
   EmptyReason,
   Id128,
   Outcome,
@@ -208,7 +209,7 @@ export class EngineDriver {
     const clusterId = this.mintId();
     this.cycle(() => {
       this.engine.planGenesis({ clusterId, hashKey: this.hashKey });
-      if (clusterVersion > 1) this.engine.planClusterVersion(clusterVersion);
+      if (clusterVersion > this.engine.clusterVersion) this.engine.planClusterVersion(clusterVersion);
     });
   }
 
@@ -239,14 +240,23 @@ export class EngineDriver {
     const { isDiskFull, nowUs } = this;
     // Like shared memory, it has old content and does not begin its buffer.
     const payloadBuffer = new Uint8Array(520).fill(0xa5).subarray(8);
-    const isDated = this.engine.clusterVersion >= SINCE_VERSION.entryDates;
-    const dateUs = isDated ? this.engine.calendar.dateUs(nowUs) : undefined;
+    const dateUs = this.engine.calendar.dateUs(nowUs);
     this.engine.openCycle({ index, nowUs, dateUs, payloadSizeHint: 64, payloadBuffer, isDiskFull });
     const result = run();
     const parts = this.engine.closeCycle();
     this.#isOpen = false;
     if (parts !== undefined) this.#commit({ index, ...parts });
     return result;
+  }
+
+  /** Applies an entry with these effects to both engines, as if a leader of another release had planned them. */
+  applyEffects(effects: readonly Effect[]): void {
+    const writer = new EntryWriter();
+    writer.open({ nowUs: (this.nowUs += 1000), firstPartition: this.engine.state.nextPartition });
+    for (const effect of effects) writer.effect(effect);
+    const entry = { index: this.#index + 1, head: writer.finish(), payload: new Uint8Array(0) };
+    this.engine.apply(entry);
+    this.#commit(entry);
   }
 
   /** Plans a prepared command. */

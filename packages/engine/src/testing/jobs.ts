@@ -1,9 +1,12 @@
-// A submit of jobs for tests.
+// A submit of jobs for tests, and a job as release 0.4.0 stored it.
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT, Findings, SEALING } from '@queen-ts/protocol';
 import type { CommandOf, Id128 } from '@queen-ts/protocol';
-import { parseJobs } from '@queen-ts/protocol/internal';
+import { JOBS_NAMESPACE, parseJobs } from '@queen-ts/protocol/internal';
+import { KvState } from '../features/kv/state.ts';
+import { tableKey } from '../tables/table-keys.ts';
+import type { EngineDriver } from './driver.ts';
 
 /** The command for the items of `POST /jobs`, from a node that stores plain text. The default queue is `q`. */
 export function jobsCommand(items: readonly object[], idBase: Id128): CommandOf<'jobs'> {
@@ -16,4 +19,20 @@ export function jobsCommand(items: readonly object[], idBase: Id128): CommandOf<
     new Findings(),
   );
   return { ...command, items: command.items.map((it) => ({ ...it, sealing: SEALING.WAIVED })) };
+}
+
+/** Stores a row of the namespace of jobs with the time of the newest entry. The driver must be below version 6. */
+export function putJobRow(driver: EngineDriver, id: string, record: object = {}): void {
+  const { nowUs } = driver;
+  const terms = { state: 'waiting', queue: 'q', partition: id, ttlSeconds: 600, keepSeconds: 600 };
+  driver.applyEffects([
+    {
+      kind: 'kvPut',
+      key: tableKey(DEFAULT_TENANT, JOBS_NAMESPACE, id),
+      value: encodeUtf8(JSON.stringify({ ...terms, ...record })),
+      version: driver.engine.state.feature(KvState).nextVersion,
+      updatedUs: nowUs,
+      expiresUs: nowUs + 600_000_000,
+    },
+  ]);
 }

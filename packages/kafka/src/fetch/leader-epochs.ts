@@ -3,7 +3,6 @@
 
 import type { EngineView, Read } from '@queen-ts/engine';
 import { EPOCH, epochEnd, epochOf, hasLane } from '@queen-ts/engine/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { route } from '../port/route.ts';
 import { OFFSET_FOR_LEADER_EPOCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
@@ -14,9 +13,9 @@ type AskedTopic = Decoded<typeof OFFSET_FOR_LEADER_EPOCH.request>['topics'][numb
 type TopicResponse = Decoded<typeof OFFSET_FOR_LEADER_EPOCH.response>['topics'][number];
 type Found = Encodable<TopicResponse['partitions'][number]>;
 
-/** The epoch that clients are told; -1 while a member might not serve OffsetForLeaderEpoch. */
+/** The epoch that clients are told. */
 export function leaderEpochOf({ state }: EngineView): number {
-  return state.clusterVersion < SINCE_VERSION.generations ? -1 : epochOf(state);
+  return epochOf(state);
 }
 
 /** The error code for a client that expects another epoch, if it does. */

@@ -1,7 +1,6 @@
 // FindCoordinator, ListGroups and DeleteGroups.
 
 import { readKafkaGroups } from '@queen-ts/engine/internal';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { describeCluster } from '../metadata/describe-cluster.ts';
 import { caughtFailure, failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
@@ -40,18 +39,13 @@ const FIND_ROUTE = route({
 
 /** Every member coordinates every group, so a client stays with the member that it has reached. */
 function refuseCoordinator(keyType: number, context: RequestContext): Failure | undefined {
-  if (keyType === KEY_TYPE.TRANSACTION) {
-    if (!context.port.hasClusterVersion(SINCE_VERSION.kafkaTransactions)) {
-      const message = `Kafka transactions need cluster version ${SINCE_VERSION.kafkaTransactions}: finish the upgrade`;
-      context.port.warnings.warn('transactional', { clientId: context.clientId }, message);
-      return failure(ERROR.COORDINATOR_NOT_AVAILABLE, message);
-    }
-  } else if (keyType !== KEY_TYPE.GROUP) {
+  if (keyType !== KEY_TYPE.GROUP && keyType !== KEY_TYPE.TRANSACTION) {
     return failure(
       ERROR.INVALID_REQUEST,
       'Queen TS coordinates only consumer groups and transactions',
     );
-  } else if (!context.hasRole('read-only')) {
+  }
+  if (keyType === KEY_TYPE.GROUP && !context.hasRole('read-only')) {
     return failure(ERROR.GROUP_AUTHORIZATION_FAILED, 'a consumer group needs the role read-write');
   }
   const { members, broker } = context.port;

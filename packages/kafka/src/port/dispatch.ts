@@ -3,10 +3,7 @@
 
 import { CodecError } from '@queen-ts/base';
 import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../wire/apis/connection.ts';
-import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../wire/apis/membership.ts';
-import { OFFSET_COMMIT, OFFSET_FETCH } from '../wire/apis/offsets.ts';
 import { Decoder } from '../wire/decode.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import {
@@ -35,14 +32,6 @@ const AUDITED_NAMES_MAX = 100;
 const SOFTWARE_LENGTH_MAX = 64;
 
 const CONNECTION_APIS: readonly Api[] = [API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE];
-
-/** The highest versions that are offered until every member has the consumer protocol; -1 for none. */
-const CLASSIC_VERSIONS = new Map<Api, number>([
-  [CONSUMER_GROUP_HEARTBEAT, -1],
-  [CONSUMER_GROUP_DESCRIBE, -1],
-  [OFFSET_COMMIT, 8],
-  [OFFSET_FETCH, 8],
-]);
 
 /** Why a connection must be closed. */
 export interface Closing {
@@ -177,10 +166,6 @@ export class Dispatcher {
     if (!roles.some((role) => session.hasRole(role))) {
       throw new BrokerError('forbidden', `${api.name} needs the role ${roles.join(' or ')}`);
     }
-    if (this.#port.hasClusterVersion(SINCE_VERSION.kafka)) return;
-    const message = `the Kafka port needs cluster version ${SINCE_VERSION.kafka}: upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
-    this.#port.warnings.warn('cluster_version', {}, message);
-    throw new BrokerError('cluster_version', message);
   }
 
   #contextOf(frame: Frame, header: RequestHeader, { connection, login }: Client): RequestContext {
@@ -224,14 +209,11 @@ export class Dispatcher {
 
   /** A client that asks in a version that we lack reads the response as version 0, and asks again. */
   #versions(header: RequestHeader, errorCode: number): Reply {
-    const isUpgraded = this.#port.hasClusterVersion(SINCE_VERSION.kafkaConsumerProtocol);
-    const apiKeys = [...this.#apis.values()]
-      .map((api) => ({
-        apiKey: api.key,
-        minVersion: api.versionMin,
-        maxVersion: (isUpgraded ? undefined : CLASSIC_VERSIONS.get(api)) ?? api.versionMax,
-      }))
-      .filter(({ maxVersion }) => maxVersion >= 0);
+    const apiKeys = [...this.#apis.values()].map((api) => ({
+      apiKey: api.key,
+      minVersion: api.versionMin,
+      maxVersion: api.versionMax,
+    }));
     const version = errorCode === ERROR.NONE ? header.version : 0;
     return {
       response: responsePieces(API_VERSIONS, { ...header, version }, { errorCode, apiKeys }),

@@ -90,7 +90,6 @@ export interface Host {
   logIn(token: string): Promise<Session>;
   /** This node's view of the cluster. */
   view(): NodeView;
-  hasClusterVersion(version: number): boolean;
   /** Another member's advertised address; null if it serves no Kafka clients or does not respond. */
   addressOf(nodeId: number): Promise<HostPort | null>;
   /** Runs long work in steps, between which the event loop gets its turn. */

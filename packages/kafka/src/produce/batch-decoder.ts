@@ -103,14 +103,13 @@ export class BatchDecoder {
       if (this.#record.end !== this.#record.bytes.length) {
         throw invalidBatch(`the batch has bytes after its ${batch.count} records`);
       }
-      const { body, hasHeaders } = this.#messages;
+      const { body } = this.#messages;
       const { mintIds } = this.#parts;
       const push = pushCommandOf(columns, { mintIds, producerSub: target.producerSub });
       return {
         ...push,
         body:
           body.length > BODY_BYTES_KEPT_MAX ? body.written() : this.#bodies.copyOf(body.written()),
-        ...(hasHeaders && { hasHeaders }),
       };
     } finally {
       this.#output.reset(0);

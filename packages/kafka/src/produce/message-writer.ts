@@ -60,8 +60,6 @@ const BODY_GROWTH = 1.5;
 /** Writes the messages of one batch after another into `body`. */
 export class MessageWriter {
   body = new ByteWriter();
-  /** Whether a message of the batch has headers. */
-  hasHeaders = false;
   /** The most bytes of the batch's messages. */
   sizeMax = 0;
   readonly #record: RecordReader;
@@ -84,7 +82,6 @@ export class MessageWriter {
     if (capacity > BODY_BYTES_KEPT_MAX) this.body = new ByteWriter({ capacity });
     else if (this.body.bytes.length > BODY_BYTES_KEPT_MAX) this.body = new ByteWriter();
     this.body.clear();
-    this.hasHeaders = false;
     this.#scanner.reset(this.#record.bytes);
   }
 
@@ -149,7 +146,6 @@ export class MessageWriter {
     body.u8(CLOSE_OBJECT);
     body.bytes[start + HEADERS_PREFIX_SIZE] = OPEN_OBJECT;
     putHeadersPrefix(body.bytes, start, body.length);
-    this.hasHeaders = true;
   }
 
   #writeTimestamp(timestampMs: number): void {

@@ -27,8 +27,6 @@ const PAUSE_US = 50_000;
 /** These responses have no room for a text, so only the log can name the cause. */
 const CAUSES: Partial<Record<KafkaTransactionError, string>> = {
   INVALID_REQUEST: `transactional.id must have 1 to ${KAFKA_GROUP_LIMITS.nameBytesMax} bytes, and no NUL`,
-  INVALID_TRANSACTION_TIMEOUT:
-    'the leader runs an older release, which limits transaction.timeout.ms to 15 minutes',
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
     'the token needs a grant that matches the transactional.id',
   PRODUCER_FENCED:

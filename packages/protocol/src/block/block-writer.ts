@@ -56,7 +56,7 @@ export interface BlockSource extends BlockItems {
   readonly links?: EncodedLinks;
   /** Whether the payloads are sealed. */
   readonly isSealed?: boolean;
-  /** Whether one small message may be written as a single block. That needs cluster version 3. */
+  /** Whether one small message may be written as a single block. */
   readonly allowsSingle?: boolean;
 }
 

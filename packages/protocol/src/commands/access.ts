@@ -31,7 +31,7 @@ export interface Access {
   readonly tenant: string;
   /** Exact queue names and `prefix*` patterns; absent means all queues of the tenant. */
   readonly grants?: readonly string[] | undefined;
-  /** Only beside `grants`. Needs cluster version 5. */
+  /** Only beside `grants`. */
   readonly narrowing?: Narrowing | undefined;
 }
 

@@ -1,12 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  clusterVersionOf,
-  growsDisk,
-  priorityOf,
-  mayBeLong,
-  nextStep,
-  payloadBytesOf,
-} from './command-traits.ts';
+import { growsDisk, priorityOf, mayBeLong, nextStep, payloadBytesOf } from './command-traits.ts';
 
 test('a trait may depend on the content of the command', () => {
   const push = { kind: 'push', body: new Uint8Array(7) };
@@ -17,7 +10,6 @@ test('a trait may depend on the content of the command', () => {
     true,
     false,
   ]);
-  expect(clusterVersionOf(push)).toBe(1);
 });
 
 test('the next step carries the position and the count, until the command is complete or refused', () => {

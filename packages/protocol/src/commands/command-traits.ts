@@ -2,14 +2,13 @@
 // checks that every core command has a row; features bring their own rows (`features.ts`).
 
 import { assert, InvariantError } from '@queen-ts/base';
-import { SINCE_VERSION } from '../features/cluster-version/table.ts';
+import { CLUSTER_VERSION_MIN } from '../features/cluster-version/feature.ts';
 import { FEATURE_COMMANDS } from '../features/feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from '../features/feature-records.ts';
 import type { CommandTraits, Priority, Trait } from '../features/feature.ts';
-import { bytesOfReports, hasLargeResult, versionOfReports } from '../features/jobs/convention.ts';
+import { bytesOfReports, hasLargeResult } from '../features/jobs/convention.ts';
 import { clusterVersionOfOptions } from '../messaging/queues/queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
-import { namesWidePartition } from './wide-partitions.ts';
 
 type CoreKind = Exclude<Command['kind'], FeatureCommand['kind']>;
 
@@ -24,8 +23,8 @@ export type OutcomeFor<K extends Command['kind']> = OutcomeOf<
 >;
 
 /** The traits that most core commands share. */
-const SETTLE = { priority: 'settle', growsDisk: false, clusterVersion: 1 } as const;
-const STORE = { priority: 'store', growsDisk: false, clusterVersion: 1 } as const;
+const SETTLE = { priority: 'settle', growsDisk: false } as const;
+const STORE = { priority: 'store', growsDisk: false } as const;
 
 /** A command that names one queue, and one whose planner finds its queues in the caller's scope. */
 const ONE_QUEUE = { namedQueues: ({ queue }: { readonly queue: string }): string[] => [queue] };
@@ -38,26 +37,12 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: ({ queues }) => queues,
     growsDisk: true,
     payloadBytes: ({ body }) => body.length,
-    clusterVersion: ({ clientIds, delays, expectedOffsets, hasHeaders, links }) =>
-      Math.max(
-        hasHeaders ? SINCE_VERSION.headers : 1,
-        clientIds ? SINCE_VERSION.clientIds : 1,
-        links ? SINCE_VERSION.links : 1,
-        delays ? SINCE_VERSION.delayedPushes : 1,
-        expectedOffsets ? SINCE_VERSION.conditionalAppends : 1,
-      ),
   },
   pop: {
     outcome: { kind: 'pop' },
     namedQueues: ({ scope }) => (scope.kind === 'labels' ? [] : [scope.queue]),
     priority: 'pop',
     growsDisk: false,
-    clusterVersion: ({ readKeyIds, shared, prefersFullBatch, where }) => {
-      if (where !== undefined) return SINCE_VERSION.routing;
-      if (shared?.workerName !== undefined) return SINCE_VERSION.deliveryNotes;
-      if (prefersFullBatch === true) return SINCE_VERSION.fullBatches;
-      return readKeyIds === undefined ? 1 : SINCE_VERSION.readKeys;
-    },
     // The search was cut short before it found anything; the engine resumes it where it stopped.
     nextStep: (command, { isCut }) => (isCut ? command : undefined),
   },
@@ -65,7 +50,6 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...SETTLE,
     ...IN_SCOPE,
     outcome: { kind: 'ack' },
-    clusterVersion: ackVersion,
     growsDisk: hasLargeResult,
     payloadBytes: bytesOfReports,
     nextStep: resume,
@@ -78,7 +62,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     clusterVersion: (command) =>
       partsOf(command).reduce(
         (version, part) => Math.max(version, clusterVersionOf(part)),
-        command.requiredLeases ? SINCE_VERSION.requiredLeases : 1,
+        CLUSTER_VERSION_MIN,
       ),
     payloadBytes: (command) => partsOf(command).reduce((sum, it) => sum + payloadBytesOf(it), 0),
   },
@@ -86,7 +70,6 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...SETTLE,
     ...IN_SCOPE,
     outcome: { kind: 'extend' },
-    clusterVersion: ({ acceptsLate }) => (acceptsLate ? SINCE_VERSION.lateAcks : 1),
   },
   release: { ...SETTLE, outcome: { kind: 'release' } },
   configure: {
@@ -97,12 +80,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
       ...(deadLetterNoticeQueue ? [deadLetterNoticeQueue] : []),
       ...(route?.from ?? []).map((source) => source.queue),
     ],
-    clusterVersion: ({ options, route }) => {
-      // Clients send null for what their user left out, and that asks nothing of an older cluster.
-      if (route?.from || (route?.where ?? '[]') !== '[]' || (route?.partitionBy ?? route?.start))
-        return SINCE_VERSION.routing;
-      return clusterVersionOfOptions(options);
-    },
+    clusterVersion: ({ options }) => clusterVersionOfOptions(options),
   },
   deleteQueue: { ...SETTLE, ...ONE_QUEUE, outcome: { kind: 'deleteQueue' }, nextStep: resume },
   seek: {
@@ -137,8 +115,6 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: ({ queue }) => (queue === undefined ? [] : [queue]),
     growsDisk: true,
     payloadBytes: ({ payload }) => payload?.length ?? 0,
-    clusterVersion: ({ onlyFailedGroup }) =>
-      onlyFailedGroup === true ? SINCE_VERSION.deadLetterBatches : 1,
   },
   purgeDeadLetters: {
     ...SETTLE,
@@ -160,7 +136,6 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...SETTLE,
     ...IN_SCOPE,
     outcome: { kind: 'settle' },
-    clusterVersion: versionOfReports,
     growsDisk: hasLargeResult,
     payloadBytes: bytesOfReports,
     nextStep: resume,
@@ -212,12 +187,7 @@ export function growsDisk(command: Command): boolean {
 
 /** The lowest cluster version at which a command may be planned. */
 export function clusterVersionOf(command: Command): number {
-  const version = valueOf(traitsOf(command.kind).clusterVersion, command);
-  const needed = namesWidePartition(command)
-    ? Math.max(version, SINCE_VERSION.wideNumbers)
-    : version;
-  if (command.access === undefined) return needed;
-  return Math.max(needed, SINCE_VERSION[command.access.narrowing ? 'clientTokens' : 'tenants']);
+  return valueOf(traitsOf(command.kind).clusterVersion ?? CLUSTER_VERSION_MIN, command);
 }
 
 /** The queues that a command names; undefined when it is cluster-wide. */
@@ -240,15 +210,6 @@ export function nextStep(command: Command, outcome: Outcome): Command | undefine
   const traits = traitsOf(command.kind);
   if (traits.nextStep === undefined || outcome.kind !== traits.outcome.kind) return undefined;
   return traits.nextStep(command, outcome);
-}
-
-function ackVersion(ack: CommandOf<'ack'>): number {
-  const { acceptsLate, delaysMs } = ack;
-  return Math.max(
-    versionOfReports(ack),
-    acceptsLate ? SINCE_VERSION.lateAcks : 1,
-    delaysMs ? SINCE_VERSION.retryDelays : 1,
-  );
 }
 
 /** The parts of a transaction, from which its traits follow. */

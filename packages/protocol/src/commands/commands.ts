@@ -75,7 +75,7 @@ export interface PushLink {
   readonly source?: number | undefined;
   /** That message has another transaction id. */
   readonly isMismatch?: boolean | undefined;
-  /** Where the link's target has the message already, under a generated transaction id. Needs cluster version 6. */
+  /** Where the link's target has the message already, under a generated transaction id. */
   readonly original?: { readonly source: number; readonly offset: number } | undefined;
   /** The source is itself a link or a copy, so the target may have got the message by a push. */
   readonly isPassedOn?: boolean;
@@ -123,10 +123,8 @@ export interface PushCommand {
   readonly expectedOffsets?: Float64Array;
   /** One number from 0 to 9 per item. Absent when all are 0. It has no effect before the cluster has pools. */
   readonly priorities?: Uint8Array;
-  /** In the order of their positions. Only in a transaction or a stream cycle. Needs cluster version 5. */
+  /** In the order of their positions. Only in a transaction or a stream cycle. */
   readonly links?: readonly PushLink[];
-  /** Some payload spans start with stored headers (`message-headers.ts`). */
-  readonly hasHeaders?: true;
   /** One `SEALING` for each of `queues`. The default is NONE for all. */
   readonly sealings?: Uint8Array;
   /**
@@ -148,7 +146,7 @@ export interface PushCommand {
   readonly prebuilt?: readonly PrebuiltBody[] | undefined;
   /** Set if the leader has built it, and no client. Only such a push may go to a queue that reads others. */
   readonly madeBy?: 'engine' | 'route';
-  /** For the copies of a filtered group, one number per item: the offset of its original. Needs cluster version 6. */
+  /** For the copies of a filtered group, one number per item: the offset of its original. */
   readonly originalOffsets?: readonly number[] | undefined;
   /** Set for a dead letter that returns to its own partition. */
   readonly isReturn?: boolean;
@@ -197,14 +195,14 @@ export interface PopCommand extends Scoped {
    * open stay where they are.
    */
   readonly keyId?: Uint8Array;
-  /** Only with `keyId`: ids of further keys that the node can open. Needs cluster version 2. */
+  /** Only with `keyId`: ids of further keys that the node can open. */
   readonly readKeyIds?: readonly Uint8Array[];
   /**
    * The pop stands in for a long poll, but may not wait. It is empty where that would be held for a fuller batch, and
-   * is planned after the pushes of its cycle. Needs cluster version 3.
+   * is planned after the pushes of its cycle.
    */
   readonly prefersFullBatch?: boolean;
-  /** The group's filter, as the JSON text of its normal form. Needs cluster version 5. */
+  /** The group's filter, as the JSON text of its normal form. */
   readonly where?: string;
 }
 
@@ -214,7 +212,7 @@ export interface SharedPop {
   readonly invisibleMs?: number;
   /** Hash of the worker's name, never 0. */
   readonly worker?: number;
-  /** The name itself, which `explain` shows for groups of either mode. Needs cluster version 3. */
+  /** The name itself, which `explain` shows for groups of either mode. */
   readonly workerName?: string;
   /** Hash of the client's `attemptId`. A retry gets those messages of the first attempt that are still leased. */
   readonly attemptId?: Id128;
@@ -261,11 +259,11 @@ export interface AckCommand {
   readonly statuses: Uint8Array;
   /** Error texts for dead letters, or null where an item has none; undefined when none has any. */
   readonly errors: readonly (string | null)[] | undefined;
-  /** What the items say about their jobs; absent when none does. Needs cluster version 6. */
+  /** What the items say about their jobs; absent when none does. */
   readonly reports?: readonly (JobReport | null)[] | undefined;
-  /** Milliseconds until redelivery after `failed` or `retry`, -1 where an item names none. Needs cluster version 3. */
+  /** Milliseconds until redelivery after `failed` or `retry`, -1 where an item names none. */
   readonly delaysMs?: Float64Array | undefined;
-  /** Whether a lease that has ended still counts while its cursor carries it. Needs cluster version 3. */
+  /** Whether a lease that has ended still counts while its cursor carries it. */
   readonly acceptsLate?: true;
   /** `next` of the step before; absent at the first one, and never sent. */
   readonly from?: AckProgress;
@@ -289,7 +287,7 @@ export interface TransactionCommand {
    * its receipt here.
    */
   readonly requiredReceipts?: Float64Array;
-  /** The leases in `requiredLeases` that no ack names, with zeros for a malformed one. Needs cluster version 6. */
+  /** The leases in `requiredLeases` that no ack names, with zeros for a malformed one. */
   readonly requiredLeases?: readonly Id128[] | undefined;
   /** Commands of features that apply with it, in the order of their results; absent where there are none. */
   readonly riders?: readonly Kinded[];
@@ -302,7 +300,7 @@ export interface ExtendCommand {
   readonly leaseId: Id128 | undefined;
   /** Seconds from now, >= 1. */
   readonly seconds: number;
-  /** Whether leases that have ended are extended too, while their cursors carry them. Needs cluster version 3. */
+  /** Whether leases that have ended are extended too, while their cursors carry them. */
   readonly acceptsLate?: true;
 }
 

@@ -57,10 +57,10 @@ test('the parts of a push', async () => {
   });
 });
 
-test('a staged batch of a Kafka transaction', async () => {
-  // A record has none of these. `hasHeaders` only asks for a cluster version, which the Kafka port needs anyway.
-  const unused = ['clientIds', 'delays', 'expectedOffsets', 'priorities', 'hasHeaders'];
-  await forAll(fc.tuple(PUSH_COMMAND, fc.nat(2), fc.nat(1023)), ([push, sealing, lane]) => {
+test('a staged batch of a Kafka transaction', () => {
+  // A record has none of these.
+  const unused = ['clientIds', 'delays', 'expectedOffsets', 'priorities'];
+  forAll(fc.tuple(PUSH_COMMAND, fc.nat(2), fc.nat(1023)), ([push, sealing, lane]) => {
     const { itemColumns, groupColumns } = push;
     const minted = (value, at) =>
       ({

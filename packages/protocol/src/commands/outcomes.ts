@@ -151,7 +151,7 @@ export interface PopOutcome {
   readonly holdsSlots?: true;
   /** Set for a filtered group: how its route is doing. */
   readonly filtered?: 'current' | 'catching-up' | 'stalled';
-  /** Runs of messages that are at a later or last attempt, in the order of the claims. Cluster version 4. */
+  /** Runs of messages that are at a later or last attempt, in the order of the claims. */
   readonly attempts?: readonly {
     readonly partition: number;
     readonly fromOffset: number;

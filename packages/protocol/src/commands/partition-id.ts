@@ -13,7 +13,7 @@ const UUID_SIZE = 36;
 const U32_RANGE = 2 ** 32;
 const DECIMAL_DIGITS_MAX = 15;
 
-/** Whether a partition number exceeds 32 bits, which needs cluster version 5. */
+/** Whether a partition number exceeds 32 bits. */
 export function isWidePartition(partitionNumber: number): boolean {
   return partitionNumber >= U32_RANGE;
 }

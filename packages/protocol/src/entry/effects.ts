@@ -48,7 +48,7 @@ export interface GenesisEffect {
 /** Creates a queue or replaces its options. */
 export interface QueuePutEffect {
   readonly kind: typeof EFFECT.QUEUE_PUT;
-  /** Absent for the default tenant. Needs cluster version 2. */
+  /** Absent for the default tenant. */
   readonly tenant?: string;
   /** Dense, >= 1, never reused. */
   readonly queue: number;
@@ -94,7 +94,7 @@ export interface AppendEffect {
 
 /**
  * Does what one {@link AppendEffect} for each row of its columns would do. The blocks lie side by side in the
- * order of the rows. Needs cluster version 3.
+ * order of the rows.
  */
 export interface AppendsEffect {
   readonly kind: typeof EFFECT.APPENDS;
@@ -110,7 +110,7 @@ export interface AppendsEffect {
 
 /**
  * Appends one lane block (`messaging/lanes/lane-block.ts`) to each of some lanes of a topic. The blocks lie side by side in
- * the order of the rows. Needs cluster version 3.
+ * the order of the rows.
  */
 export interface LaneAppendsEffect {
   readonly kind: typeof EFFECT.LANE_APPENDS;
@@ -242,7 +242,7 @@ export function cursorRetriesOf(valueAt: (position: number) => number): CursorRe
 
 /**
  * Leases the next messages of several partitions to one group, as a first attempt that begins at the entry's time.
- * Each cursor is idle and stands at `from`, or is created there. Needs cluster version 3.
+ * Each cursor is idle and stands at `from`, or is created there.
  */
 export interface CursorsLeaseEffect {
   readonly kind: typeof EFFECT.CURSORS_LEASE;
@@ -259,7 +259,7 @@ export interface CursorsLeaseEffect {
 
 /**
  * Moves several cursors of one group forward and leaves them idle. A cursor that held a lease remembers it as
- * settled, and a missing cursor is created. Needs cluster version 3.
+ * settled, and a missing cursor is created.
  */
 export interface CursorsCompleteEffect {
   readonly kind: typeof EFFECT.CURSORS_COMPLETE;
@@ -310,7 +310,7 @@ export interface MaintenanceEffect {
 /** Declares an ephemeral queue or forgets its declaration. */
 export interface EphemeralQueueEffect {
   readonly kind: typeof EFFECT.EPHEMERAL_QUEUE;
-  /** Absent for the default tenant. Needs cluster version 2. */
+  /** Absent for the default tenant. */
   readonly tenant?: string;
   readonly name: string;
   /** JSON text; '' when it is not declared any more. */

@@ -100,23 +100,18 @@ describe('the head of an entry', () => {
 
   test('writes the terms of hand-outs once, unless one of them differs', async () => {
     const anyPut = CORE_EFFECTS[EFFECT.HANDOUT_PUT];
-    const [put] = await fc.sample(anyPut, { numRuns: 1 });
-    const writer = new EntryWriter();
-    const shared = (effects: readonly Effect[]): Uint8Array => {
-      writer.open({ nowUs: NOW_US, firstPartition: 12 });
-      for (const effect of effects) writer.effect(effect, true);
-      return writer.finish();
-    };
+    const [put] = fc.sample(anyPut, 1);
+
     const next = { ...put, partition: 9, offset: 5, count: 3 };
     const effects = [put, IDLE_CURSOR, next, { ...next, partition: 10 }];
-    expect(decode(shared(effects))).toEqual(effects);
-    expect(shared(effects).length - encode(effects.slice(0, 2)).length).toBe(8);
-    await forAll(fc.tuple(anyPut, anyPut), ([first, other]) => {
+    expect(decode(encode(effects))).toEqual(effects);
+    expect(encode(effects).length - encode(effects.slice(0, 2)).length).toBe(8);
+    forAll(fc.tuple(anyPut, anyPut), ([first, other]) => {
       const pairs = Object.keys({ ...first, ...other }).flatMap((name) => [
         first,
         { ...first, [name]: other[name] },
       ]);
-      expect(decode(shared(pairs))).toEqual(pairs);
+      expect(decode(encode(pairs))).toEqual(pairs);
     });
     const orphan = Uint8Array.of(
       ...encode([IDLE_CURSOR]).subarray(0, ENTRY_HEAD_SIZE),

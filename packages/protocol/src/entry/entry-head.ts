@@ -88,11 +88,11 @@ export class EntryWriter {
     this.#outcomesAt = this.#writer.length;
   }
 
-  /** @param sharesTerms hand-outs may refer to the terms of earlier ones, which needs cluster version 7. */
-  effect(effect: Effect, sharesTerms = false): void {
+  /** Adds an effect. A hand-out may refer to the terms of the one before. */
+  effect(effect: Effect): void {
     this.#effectCount += 1;
     if (effect.kind === EFFECT.HANDOUT_PUT) {
-      if (sharesTerms && this.#lastPut !== undefined && hasSameTerms(this.#lastPut, effect))
+      if (this.#lastPut !== undefined && hasSameTerms(this.#lastPut, effect))
         return writeSameTerms(this.#writer, effect);
       this.#lastPut = effect;
     }

@@ -21,8 +21,11 @@ export interface CommandTraits<C extends Kinded, O extends Kinded> {
   readonly priority: Priority;
   /** Whether it stores users' data. Such a command is refused while a disk is full. */
   readonly growsDisk: Trait<C, boolean>;
-  /** The lowest cluster version at which every member can read the command and what it writes. */
-  readonly clusterVersion: Trait<C, number>;
+  /**
+   * The lowest cluster version at which every member can read the command and what it writes. Default
+   * `CLUSTER_VERSION_MIN`. Take a higher one from `CAPABILITY_VERSIONS`.
+   */
+  readonly clusterVersion?: Trait<C, number>;
   /**
    * The queues that it names; each needs a grant. Absent for a cluster-wide command, which is refused to
    * tenants and to tokens with grants.

@@ -48,7 +48,6 @@ function pushOf(items: readonly object[]): fc.Arbitrary<PushCommand> {
     delays: maybe(columnOf(Float64Array, itemCount, UINT)),
     expectedOffsets: maybe(columnOf(Float64Array, itemCount, UINT)),
     priorities: maybe(columnOf(Uint8Array, itemCount, fc.nat(9))),
-    hasHeaders: maybe(TRUE),
     // Only a transaction or a stream cycle has these.
     traceIds: ABSENT,
     links: ABSENT,

@@ -1,6 +1,5 @@
 // The queues `old` and `new`, whose numbers of every kind have the same low 32 bits.
 
-import { clusterVersionOf } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { dueWorkNode } from '../testing/due-work.ts';
 
@@ -87,25 +86,5 @@ describe.each([
     }
     driver.wait(61);
     expect(await pop('new')).toHaveLength(1);
-  });
-
-  test('is named in no command that an older leader gets', async () => {
-    const { ask, broker, ack, pop } = await start();
-    const [{ transactionId, leaseId }] = await pop('new');
-    const { onSubmit } = broker;
-    const versions: number[] = [];
-    broker.onSubmit = (command, options) => {
-      versions.push(clusterVersionOf(command));
-      return onSubmit(command, options);
-    };
-    for (const partitionId of [OLD_ID, NEW_ID]) {
-      const item = { transactionId, partitionId, leaseId };
-      await ack([item]);
-      await ask('POST', '/transaction', { operations: [{ type: 'ack', ...item }] });
-      await ask('POST', '/ack/leases', { leases: [{ leaseId, only: [partitionId] }] });
-      await ask('POST', '/traces', { transactionId, partitionId, data: 1 });
-      await ask('DELETE', `/messages/${partitionId}/dead`);
-    }
-    expect(versions).toEqual([1, 1, 3, 2, 1, 5, 5, 5, 5, 5]);
   });
 });

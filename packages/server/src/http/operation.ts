@@ -180,5 +180,4 @@ export const FILTER_ERRORS: readonly ErrorCode[] = [
   ...NEW_QUEUE_ERRORS,
   'where_mismatch',
   'queue_not_found',
-  'cluster_version',
 ];

@@ -69,7 +69,7 @@ function startThreads({ log }: Edge, { config, workerCount }: KafkaParts): Host[
 }
 
 function hostOf(edge: Edge, { settings, scheduler, certificate }: KafkaParts): Host {
-  const { broker, clock, rng, ids, log, hasClusterVersion } = edge;
+  const { broker, clock, rng, ids, log } = edge;
   const refusal = 'QUEEN_KAFKA_INFLIGHT_BYTES is used up on this node; try again later';
   const onError = (error: unknown): void =>
     edge.onInternalError({ site: 'request', work: 'Kafka port', error });
@@ -82,7 +82,6 @@ function hostOf(edge: Edge, { settings, scheduler, certificate }: KafkaParts): H
     rng,
     ids,
     log,
-    hasClusterVersion,
     anonymous: edge.config.jwt === undefined ? sessionOf(edge, EVERYONE) : undefined,
     budget: new ByteBudget({ bytesMax: settings.inflightBytesMax, holdMs: HOLD_MS, refusal }),
     pushBudget: edge.pushBudget,

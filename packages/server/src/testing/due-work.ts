@@ -29,7 +29,6 @@ export function dueWorkNode({
   };
   const send = senderOf({
     ...node.edge,
-    hasClusterVersion: (version) => version <= engine.clusterVersion,
   });
   const as =
     (caller: Caller) =>

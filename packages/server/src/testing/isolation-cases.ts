@@ -75,7 +75,7 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   const leased = await pop('/pop/queue/orders/partition/leased?consumerGroup=g');
   const job = await pop(NAMED_POP);
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
-  const running = (await createJobs(ask, pop)) ?? leased;
+  const running = await createJobs(ask, pop);
   await ask('POST', '/timers', [{ ...TIMER, payload: btoa(`"${SECRET}"`) }]);
   for (const name of ['nightly', 'paused']) await ask('PUT', `/schedules/${name}`, SCHEDULE);
   await ask('POST', '/schedules/paused/pause');
@@ -106,16 +106,14 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   return { leased, job, running, dead: { ...dead, id: messages[0]!.id }, chatId: chat.id, queryId };
 }
 
-/** Undefined at a cluster version without jobs. */
 async function createJobs(
   ask: <T>(...call: Call) => Promise<T>,
   pop: (path: string) => Promise<Delivered>,
-): Promise<Delivered | undefined> {
+): Promise<Delivered> {
   const path = '/pop/queue/orders/partition/work?consumerGroup=g';
-  const { code } = await ask<{ code?: string }>('POST', '/jobs', {
+  await ask('POST', '/jobs', {
     jobs: ['failed', 'running'].map((id) => ({ ...JOB, id })),
   });
-  if (code === 'cluster_version') return undefined;
   await ask('POST', '/ack', ackOf(await pop(path), 'g', 'dlq'));
   return pop(path);
 }

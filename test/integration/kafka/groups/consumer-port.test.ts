@@ -1,4 +1,4 @@
-// The consumer protocol on the Kafka port: patterns, errors, listings, offsets and the cluster version.
+// The consumer protocol on the Kafka port: patterns, errors, listings and offsets.
 
 import { LocalBroker } from '@queen-ts/cluster/internal';
 import {
@@ -286,18 +286,8 @@ test("a transaction's offsets and OffsetFetch need the member's epoch", async ()
   expect(await commit(1)).toBe(0);
 });
 
-test('a cluster at version 5 offers none of it', async () => {
-  await using held = await KafkaNodes.start(1, { QUEEN_RAFT_MAX_CLUSTER_VERSION: 5 });
-  const old = await held.first.connect();
-  const offered = async (to) => {
-    const { apiKeys } = await to.request(API_VERSIONS, {});
-    return [8, 9, 68, 69].map((key) => apiKeys.find((it) => it.apiKey === key)?.maxVersion);
-  };
-  expect([await offered(old), await offered(client)]).toEqual([
-    [8, 8, undefined, undefined],
-    [9, 9, 1, 1],
-  ]);
-  expect((await old.request(CONSUMER_GROUP_HEARTBEAT, { groupId: 'g', ...JOIN })).errorCode).toBe(
-    ERROR.COORDINATOR_NOT_AVAILABLE,
-  );
+test('ApiVersions offers it', async () => {
+  const { apiKeys } = await client.request(API_VERSIONS, {});
+  const offered = [8, 9, 68, 69].map((key) => apiKeys.find((it) => it.apiKey === key)?.maxVersion);
+  expect(offered).toEqual([9, 9, 1, 1]);
 });

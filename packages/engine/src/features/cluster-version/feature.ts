@@ -3,18 +3,17 @@
 import { assert } from '@queen-ts/base';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
+import { wasRaised } from '../../legacy/old-versions/index.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import type { State } from '../../state/state.ts';
 
-/** At version 1 this feature writes nothing, so that the first release can read all data. */
+/** At version 1 this feature writes nothing, as in the data of the first release. */
 export const CLUSTER_VERSION: EngineFeature = {
   commands: {},
   effects: { clusterVersion: { apply: applyRaise, livePayload: null } },
-  checkpoint: (state) => {
-    const version = state.clusterVersion;
-    return version === 1 ? [] : [{ kind: 'clusterVersion', version }];
-  },
-  dump: (state) => (state.clusterVersion === 1 ? [] : [`cluster version ${state.clusterVersion}`]),
+  checkpoint: (state) =>
+    wasRaised(state) ? [{ kind: 'clusterVersion', version: state.clusterVersion }] : [],
+  dump: (state) => (wasRaised(state) ? [`cluster version ${state.clusterVersion}`] : []),
   digest: (state) => state.clusterVersion - 1,
   data: null,
 };

@@ -18,7 +18,6 @@ import {
   delayedTimerKey,
   pendingUntil,
 } from '@queen-ts/protocol/internal';
-import { storedPriority } from '../../messaging/pools/priorities.ts';
 import { PushPlan } from '../../messaging/push/push-plan.ts';
 import { missingKey, sealingOf } from '../../messaging/push/sealing.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../../messaging/queues/create.ts';
@@ -161,7 +160,7 @@ class HeldItems implements DelayedItems {
       txn,
       producerSub,
       isSealed: sealing === SEALING.SEALED,
-      priority: storedPriority(state, this.#command.priorities?.[position]),
+      priority: this.#command.priorities?.[position] ?? 0,
     });
     context.emit({ ...put, dedupKey });
     if (known !== undefined) noteDelayed(state, known, key);

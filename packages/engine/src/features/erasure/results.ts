@@ -1,7 +1,6 @@
 // Erases the remembered results that hold an entity's ids, names or reasons. A replica records the results of an entry
 // after its effects, so every node erases them when the entry ends.
 
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { entityOf } from '../../state/tenancy/owner.ts';
@@ -12,10 +11,9 @@ export class ErasedSubjects {
   readonly due: Subject[] = [];
 }
 
-/** Emits the effect, if the cluster version has it. */
+/** Has the remembered results that mention a partition erased at the end of the entry. */
 export function planResultErasure(context: PlanContext, queue: string, partition: string): void {
   const { state, scope } = context;
-  if (state.clusterVersion < SINCE_VERSION.erasableResults) return;
   context.emit({ kind: 'resultsErased', entity: entityOf(state, scope.tenant, partition), queue });
 }
 

@@ -154,7 +154,7 @@ function planRecord(context: PlanContext, job: Job): void {
   if (setsAside(context, job)) return;
   if (isHeldJob(job)) releaseInOrder(context, job);
   else if (isSuspended(job)) advanceParent(context, job);
-  else if (hasStaleLinks(context.state, job)) unlinkDependencies(context, job);
+  else if (hasStaleLinks(job)) unlinkDependencies(context, job);
   else if (awaitsResult(job)) giveUpResult(context, job);
   else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
   else expire(context, job);

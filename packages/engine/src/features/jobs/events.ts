@@ -33,7 +33,6 @@ import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
 import { isKeyTaken } from './catch-up.ts';
 import { marksOf, startJobs } from './deliveries.ts';
-import { hasCompactJobs } from './records/data.ts';
 import { holdSuspended, unsuspendedEnd } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
@@ -58,7 +57,7 @@ import { noteRetryDelay } from './cancellation/retry-delays.ts';
 import { fitError, fitProgress } from './records/room.ts';
 import { hasCipher, isSecretJob } from './records/secrets.ts';
 import { Jobs } from './records/state.ts';
-import { JOB_ENDS, mustLeaveToSweep, sweepJobs } from './sweep.ts';
+import { JOB_ENDS, sweepJobs } from './sweep.ts';
 import { leavePlaces, mayBeCancelled, noteStrayCopy } from './cancellation/tombstones.ts';
 import {
   unblockGroup,
@@ -175,11 +174,8 @@ export class JobTracker implements JobEvents {
 
   /** A delivery that neither failed nor expired does not count as an attempt. */
   #giveBack(at: GroupAt, range: readonly [number, number], isRefunded: boolean): void {
-    let hasRest = false;
     eachJobIn(this.#state, at, range, (job) => {
       if (job.state !== 'running' || job.runner !== at.group.number) return;
-      hasRest ||= mustLeaveToSweep(this.#context);
-      if (hasRest) return;
       const attempts = Math.max(0, job.attempts - Number(isRefunded));
       updateJob(this.#context, job, {
         state: 'waiting',
@@ -187,7 +183,6 @@ export class JobTracker implements JobEvents {
         startedUs: attempts && job.startedUs,
       });
     });
-    if (hasRest) this.#sweep(at, 'revoked', range);
   }
 
   #sweep(
@@ -260,9 +255,7 @@ export class JobTracker implements JobEvents {
       const job =
         isCompleted(item) && offset >= from && offset < next ? this.#jobAt(at, offset) : undefined;
       const report = command.reports?.[item];
-      // The sweep below completes the others.
-      if (isOpenState(job?.state) && (report || !mustLeaveToSweep(this.#context)))
-        completeJob(this.#context, job!, report, named);
+      if (isOpenState(job?.state)) completeJob(this.#context, job!, report, named);
     });
     this.#sweep(at, 'conflated', [from, Math.min(heldFrom, next)]);
     this.#sweep(at, 'acked', [Math.max(from, heldFrom), Math.min(next, heldTo || next)], overtaken);
@@ -277,7 +270,7 @@ export class JobTracker implements JobEvents {
 
   allowsBatch(at: GroupAt): boolean {
     const state = this.#state;
-    if (!hasCompactJobs(state) || isProvisional(state, at)) return false;
+    if (isProvisional(state, at)) return false;
     if (this.#jobs.places.suspendedFrom(placeAt(state, at.row, 0))) return false;
     if (!this.#jobs.hasCancelled) return true;
     const isWithholding = this.#jobs.places.withheldFrom(placeAt(state, at.row, 0)) !== Infinity;

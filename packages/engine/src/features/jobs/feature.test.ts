@@ -8,7 +8,7 @@ import { ackCommand } from '../../testing/commands.ts';
 import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
-import { jobsCommand } from '../../testing/jobs.ts';
+import { jobsCommand, putJobRow } from '../../testing/jobs.ts';
 import { kvUsageOf } from '../kv/usage.ts';
 import { readJob, readJobCounts } from './queries/read.ts';
 import { Jobs } from './records/state.ts';
@@ -32,21 +32,6 @@ function start(limits = {}, version?: number) {
   const job = (id: string) => completed(readJob(replica.view(0), id)).job;
   return { driver, engine, submit, step, finish, counts, job };
 }
-
-const putOf = (key: string, fields = {}) => {
-  const value = JSON.stringify({
-    state: 'waiting',
-    queue: 'q',
-    partition: key,
-    ttlSeconds: 600,
-    keepSeconds: 600,
-    ...fields,
-  });
-  return {
-    kind: 'kv',
-    ops: [{ op: 'put', ns: 'queen-jobs', key, value, ttlSeconds: 600, required: false }],
-  };
-};
 
 test('large removals go on in later cycles and in a checkpoint, each with its own cause', () => {
   const { driver, engine, submit, finish, counts } = start({ stepRowsMax: 10 });
@@ -96,10 +81,8 @@ test('records from before the upgrade end rightly', () => {
   const { driver, engine, finish, job } = start({}, 5);
   const ids = ['purged', 'waiting', 'dead', 'acked', 'cancelled', 'leased'];
   for (const id of ids) {
-    driver.cycle(() => {
-      driver.push({ queue: 'q', partition: id, id: `queen-job:${id}` });
-      driver.plan(putOf(id, id === 'cancelled' ? { state: id } : {}));
-    });
+    driver.push({ queue: 'q', partition: id, id: `queen-job:${id}` });
+    putJobRow(driver, id, id === 'cancelled' ? { state: id } : {});
     if (id === 'purged') driver.plan({ kind: 'purgeQueue', queue: 'q' });
   }
   const pop = (partition: string) =>
@@ -108,8 +91,7 @@ test('records from before the upgrade end rightly', () => {
       .messages.map((it) => ({ ...it, partition: it.partitionNumber }));
   driver.ack([{ ...pop('dead')[0], status: 'dlq' }, ...pop('acked')]);
   const ack = ackCommand(pop('leased'), driver);
-  expect(() => job('waiting')).toThrow('jobs need cluster version 6');
-  driver.cycle(() => engine.planClusterVersion(6));
+  driver.cycle(() => engine.planClusterVersion(7));
   expect(job('waiting').state).toBe('waiting');
   driver.plan({ ...ack, reports: [{ id: 'leased', result: '1' }] });
   finish();
@@ -136,14 +118,22 @@ test('a plain row in the namespace of jobs can be read and deleted, but not writ
   const plan = (op: string, key: string) =>
     driver.plan({
       kind: 'kv',
-      ops: [{ op, ns: 'queen-jobs', key, ...(op === 'delete' && { required: false }) }],
+      ops: [
+        {
+          op,
+          ns: 'queen-jobs',
+          key,
+          required: false,
+          ...(op === 'put' && { value: '1', ttlSeconds: 9 }),
+        },
+      ],
     });
-  driver.plan(putOf('plain', { state: 'no record' }));
-  driver.plan(putOf('record'));
-  driver.cycle(() => engine.planClusterVersion(6));
+  putJobRow(driver, 'plain', { state: 'no record' });
+  putJobRow(driver, 'record');
+  driver.cycle(() => engine.planClusterVersion(7));
   expect(plan('delete', 'record').code).toBe('kv_bad_request');
   finish();
-  expect(driver.plan(putOf('plain')).code).toBe('kv_bad_request');
+  expect(plan('put', 'plain').code).toBe('kv_bad_request');
   expect(plan('get', 'record').results[0].rows).toEqual([]);
   expect(plan('get', 'plain').results[0].rows[0].value).toContain('no record');
   plan('delete', 'plain');
@@ -153,9 +143,9 @@ test('a plain row in the namespace of jobs can be read and deleted, but not writ
 test('a record that began as a KV row counts as that row', () => {
   const { driver, engine, finish } = start({}, 5);
   const bytes = () => kvUsageOf(engine.state, DEFAULT_TENANT).bytes;
-  driver.plan(putOf('a'));
+  putJobRow(driver, 'a');
   const before = bytes();
-  driver.cycle(() => engine.planClusterVersion(6));
+  driver.cycle(() => engine.planClusterVersion(7));
   finish();
   expect(bytes()).toBe(before);
   expect(dump(restoredFrom(driver))).toEqual(dump(engine));
@@ -179,16 +169,14 @@ test.each([undefined, 'data.to'])(
       route,
     });
     for (const id of ['done', 'open', 'unwanted']) {
-      driver.cycle(() => {
-        driver.push({ queue: 'q', partition: id, id: `queen-job:${id}`, data: { to: `to-${id}` } });
-        driver.plan(putOf(id, id === 'done' ? { state: 'completed', result: 1 } : {}));
-      });
+      driver.push({ queue: 'q', partition: id, id: `queen-job:${id}`, data: { to: `to-${id}` } });
+      putJobRow(driver, id, id === 'done' ? { state: 'completed', result: 1 } : {});
     }
     driver.cycle(() => engine.planRoutes());
     const copyOf = (id: string) => ({ queue: 'r', partition: partitionBy ? `to-${id}` : id });
     const run = (id: string) => driver.pop({ ...copyOf(id), autoAck: true }).messages.length;
     expect(run('done')).toBe(1);
-    driver.cycle(() => engine.planClusterVersion(6));
+    driver.cycle(() => engine.planClusterVersion(7));
     finish();
     driver.plan({ kind: 'changeJob', id: 'unwanted', action: 'cancel' });
     expect([run('open'), run('unwanted'), job('open').state]).toEqual([1, 0, 'completed']);

@@ -1,12 +1,7 @@
 // A seek can bring back the message of a job that has ended, or has moved to another place.
 
 import { BLOCK_FRAME, splitContent } from '@queen-ts/protocol';
-import {
-  SINCE_VERSION,
-  jobIdIn,
-  jobTransactionId,
-  originalIdOf,
-} from '@queen-ts/protocol/internal';
+import { jobIdIn, jobTransactionId, originalIdOf } from '@queen-ts/protocol/internal';
 import { transactionIdOf } from '../../messaging/dead-letters/record.ts';
 import { storedBlock } from '../../messaging/pop/spans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';
@@ -45,8 +40,7 @@ export function reopenFailed(
 
 /** Whether a message of an encrypted queue was a job of the group. It reads the message, because no record may be left. */
 export function wasSecretJob(state: State, { group, row }: GroupAt, offset: number): boolean {
-  if (!group.queue.options.encryptionEnabled || state.clusterVersion < SINCE_VERSION.jobs)
-    return false;
+  if (!group.queue.options.encryptionEnabled) return false;
   if (state.feature(Jobs).lastSerial === 0 || offset < state.partitions.logStart.get(row))
     return false;
   const block = openBlock(state, storedBlock(state.blocks.firstAtOrAfter(row, offset), offset));

@@ -11,7 +11,6 @@ import { BEYOND, SIDE, lastNumber, sideKey } from './records/keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState } from './records/record.ts';
-import { hasCompactJobs } from './records/data.ts';
 import { decodeSweep } from './records/sweep-index.ts';
 import type { SweptRange } from './records/sweep-index.ts';
 import { Jobs } from './records/state.ts';
@@ -65,11 +64,6 @@ export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): v
     ? lastNumber(side.floor(sideKey(tenant, SIDE.SWEEP, queue, BEYOND))!.key) + 1
     : 0;
   setSide(context, sideKey(tenant, SIDE.SWEEP, queue, turn), rest, state.nowUs);
-}
-
-/** At cluster version 6, each change writes the whole record. So the jobs of one lease may not fit into a step. */
-export function mustLeaveToSweep({ state, limits, stepBytes }: PlanContext): boolean {
-  return !hasCompactJobs(state) && stepBytes > limits.commandBytesMax / 2;
 }
 
 /** Goes on with a stored sweep. */

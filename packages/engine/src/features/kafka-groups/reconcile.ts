@@ -1,7 +1,7 @@
 // Moves one member of a `consumer` group towards its target. It first gives up what it must. Only then does it
 // get the new epoch, and those partitions of its target that no other member holds.
 
-import { MEMBER_EPOCH, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { MEMBER_EPOCH } from '@queen-ts/protocol/internal';
 import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
 import { withNewToken } from './fencing.ts';
 import { byTopic, isSameList, queueIn, without } from './partitions.ts';
@@ -74,10 +74,7 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
     previousEpoch: report.epoch,
     assigned,
     revoking: [],
-    kept:
-      isJoin || group.state.clusterVersion < SINCE_VERSION.assignmentEpochs
-        ? undefined
-        : keptInto({ epoch, assigned }, old),
+    kept: isJoin ? undefined : keptInto({ epoch, assigned }, old),
     isAcknowledged:
       isSame && (owned === undefined ? old.isAcknowledged : isSameList(owned, assigned)),
   };

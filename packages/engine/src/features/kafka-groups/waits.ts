@@ -1,7 +1,6 @@
 // The responses that joins and syncs wait for. Any member computes them from its own state, once that
 // includes the command. Each function returns undefined while the request must wait.
 
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { KafkaGroupError, KafkaMemberClaim } from '@queen-ts/protocol/internal';
 import type { EngineView } from '../../state/view.ts';
 import { classicBytes } from './classic-bytes.ts';
@@ -88,10 +87,8 @@ export function syncedAssignment(
   if (group.wireGeneration !== waiting.generation) return 'REBALANCE_IN_PROGRESS';
   if (state === 'CompletingRebalance') return undefined;
   if (state !== 'Stable') {
-    // An older leader keeps the assignments of earlier generations.
-    const isCurrent = view.state.clusterVersion >= SINCE_VERSION.lateSyncs;
     const row = group.table.get(group.key(ROW.ASSIGNMENT, member.id));
-    if (!isCurrent || row === undefined) return 'REBALANCE_IN_PROGRESS';
+    if (row === undefined) return 'REBALANCE_IN_PROGRESS';
   }
   return { protocolType, protocol, assignment: group.assignment(member) };
 }

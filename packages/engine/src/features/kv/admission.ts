@@ -2,7 +2,7 @@
 
 import { isGranted, LOCKS_NAMESPACE, storesValue } from '@queen-ts/protocol';
 import type { KvOp, Refused } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { unadoptedJob } from '../../legacy/job-adoption/index.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import type { KvCaller } from './rows.ts';
@@ -44,8 +44,8 @@ function forbidden(what: string): Refused {
 }
 
 /** Refuses a write to the namespace of jobs, whose rows the leader adopts as jobs. A row that is no record may be deleted. */
-export function refuseReserved({ state, scope }: KvCaller, op: KvOp): Refused | undefined {
-  if (op.ns !== JOBS_NAMESPACE || state.clusterVersion < SINCE_VERSION.jobs) return undefined;
+export function refuseReserved({ scope }: KvCaller, op: KvOp): Refused | undefined {
+  if (op.ns !== JOBS_NAMESPACE) return undefined;
   // Another part of the same transaction could adopt the row first.
   const deletesRecord = op.op === 'delete' && unadoptedJob(scope, op.key) !== undefined;
   if (!storesValue(op) && !deletesRecord) return undefined;

@@ -6,7 +6,8 @@
 import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { EffectOf, KvRow } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
+import { hasJobsInKv } from '../../legacy/old-versions/index.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
@@ -67,7 +68,7 @@ export class KvState {
     stored.set(value, KV_HEADER_BYTES);
     const { usedBytes, count } = this.table;
     this.table.set(key, stored, expiresUs);
-    if (this.#state.clusterVersion < SINCE_VERSION.jobs) this.#noteRecord(key);
+    if (hasJobsInKv(this.#state)) this.#noteRecord(key);
     this.#charge(key, this.table.usedBytes - usedBytes, this.table.count - count);
     this.lastVersion = Math.max(this.lastVersion, version);
   }

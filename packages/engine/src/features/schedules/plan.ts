@@ -3,7 +3,7 @@
 import { formatUuid } from '@queen-ts/base';
 import { isGranted, SEALING } from '@queen-ts/protocol';
 import type { OutcomeFor, Refused } from '@queen-ts/protocol';
-import { scheduleTxn, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { scheduleTxn } from '@queen-ts/protocol/internal';
 import type {
   PutScheduleCommand,
   ScheduleCommand,
@@ -127,10 +127,8 @@ function runNow(context: PlanContext, name: string, row: ScheduleRow): ScheduleO
   const run = refusePaused(context) ?? appendRun(context, row, transactionId);
   if ('kind' in run) return run;
   noteRun(context, name, row);
-  if (context.state.clusterVersion >= SINCE_VERSION.manualRuns) {
-    const key = tableKey(context.scope.tenant, name);
-    context.emit({ kind: 'scheduleManualRuns', key, manualRuns: (row.manualRuns ?? 0) + 1 });
-  }
+  const key = tableKey(context.scope.tenant, name);
+  context.emit({ kind: 'scheduleManualRuns', key, manualRuns: (row.manualRuns ?? 0) + 1 });
   context.mention(row.definition.queue, row.definition.partition);
   return { ...outcomeOf('queued', row), transactionId, jobId: run.jobId };
 }

@@ -3,7 +3,8 @@
 import { formatUuid, uuidTimeMs } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
-import { handedOver, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { handedOver } from '@queen-ts/protocol/internal';
+import { hasGenerations } from '../../legacy/old-versions/index.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView } from '../../state/view.ts';
 import { SiteState } from './state.ts';
@@ -25,7 +26,7 @@ export function ancestorsOf(state: State): readonly Ancestor[] {
 
 /** The list of a cluster that branches off from this state after `lastIndex`. Call it before the id changes. */
 export function ancestorsAfter(state: State, lastIndex: number, isCut: boolean): Site['ancestors'] {
-  if (state.clusterVersion < SINCE_VERSION.generations) return undefined;
+  if (!hasGenerations(state)) return undefined;
   const parent = { clusterId: state.identity!.clusterId, epoch: epochOf(state), lastIndex, isCut };
   return [...ancestorsOf(state), parent].slice(-ANCESTORS_MAX);
 }

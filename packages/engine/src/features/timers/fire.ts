@@ -3,7 +3,6 @@
 
 import { joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { dueRows } from '../../state/background/due-rows.ts';
 import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
 import { planUnchargedPush } from '../../messaging/push/push.ts';
@@ -178,7 +177,7 @@ export function postponed(
   error: string,
   head: TimerHead | undefined,
 ): EffectOf<'timerPut'> {
-  const keepsOrder = NO_ROOM.has(error) && state.clusterVersion >= SINCE_VERSION.timerOrder;
+  const keepsOrder = NO_ROOM.has(error);
   const lastError = keepsOrder
     ? `${error} ${sortKeyOf(state, row.key, head ?? readHead(state, row))}`
     : error;
@@ -191,9 +190,8 @@ export function postponed(
   };
 }
 
-/** Whether a timer's queue has too many waiting to retry each. A leader of an older release would not fire parked ones. */
+/** Whether a timer's queue has too many waiting to retry each. */
 function isCrowded(state: State, { key }: TimerRow): boolean {
-  if (state.clusterVersion < SINCE_VERSION.parkedTimers) return false;
   const timers = state.feature(Timers);
   const { tenant, queue } = timers.ownerOf(key);
   return (timers.usage.get(tenant)?.queues.get(queue)?.waiting ?? 0) > RETRIED_COUNT_MAX;

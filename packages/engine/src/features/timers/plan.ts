@@ -17,7 +17,6 @@ import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
 import { commitAlone } from '../../messaging/transaction/riders.ts';
 import { APPEND_BYTES, LANE_APPEND_BYTES, newQueueCost, NO_COST } from '../../state/cost.ts';
 import type { PreparedRider } from '../../state/feature-types.ts';
-import { storedPriority } from '../../messaging/pools/priorities.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { partitionWork, WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
@@ -273,7 +272,7 @@ function recordOf(
     txn: timerTxn(operation, idBase, position),
     producerSub,
     isSealed: operation.sealing === SEALING.SEALED,
-    priority: storedPriority(state, operation.priority),
+    priority: operation.priority ?? 0,
     headers: operation.headers,
     payload: operation.payload,
   };

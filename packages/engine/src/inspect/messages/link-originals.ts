@@ -4,7 +4,7 @@
 import { parseUuid } from '@queen-ts/base';
 import { PUSH_GROUP } from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
-import { firstLinkOf, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { firstLinkOf } from '@queen-ts/protocol/internal';
 import type { LinkedMessage, PushLink } from '@queen-ts/protocol/internal';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -38,7 +38,6 @@ export function* withOriginals(
   push: PushCommand,
   found: readonly (LinkedMessage | undefined)[],
 ): Read<PushCommand> {
-  if (view.state.clusterVersion < SINCE_VERSION.returningLinks) return push;
   const candidates = new Map<number, Candidate>();
   const passedOn = new Set<number>();
   for (const [i, { position, offset }] of push.links!.entries()) {

@@ -3,7 +3,6 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { BlockReader, BlockRecord } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { spanOf } from '../../messaging/pop/spans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS, partitionRow } from '../../state/view.ts';
@@ -78,8 +77,6 @@ class SearchStep {
   readonly #partitionName: Uint8Array;
   readonly #messages: ListedMessage[] = [];
   readonly #listed: Map<number, number>;
-  /** False while a member may be unable to read a cursor with matches. */
-  readonly #recordsListed: boolean;
   #isLookup: boolean;
   #partition: number;
   #offset: number;
@@ -98,7 +95,6 @@ class SearchStep {
     this.#partition = position?.partition ?? 0;
     this.#offset = position?.offset ?? 0;
     this.#listed = new Map(position?.listed);
-    this.#recordsListed = view.state.clusterVersion >= SINCE_VERSION.searchCursors;
   }
 
   *run(): Read<FoundMessages> {
@@ -157,14 +153,10 @@ class SearchStep {
     return rememberedOffset(this.#view.state, { ...sought, partition: this.#partition });
   }
 
-  #listedOffset(): number | undefined {
-    return this.#recordsListed ? this.#listed.get(this.#partition) : this.#rememberedOffset();
-  }
-
   *#lookUp(): Read<void> {
     const offset = this.#rememberedOffset();
     if (offset !== undefined) {
-      if (this.#recordsListed) this.#listed.set(this.#partition, offset);
+      this.#listed.set(this.#partition, offset);
       yield* this.#add(offset);
     }
     if (this.#spend(UNITS.LOOKUP)) yield;
@@ -187,7 +179,8 @@ class SearchStep {
       }
       this.#offset = Math.max(this.#offset, record.baseOffset, partitions.logStart.get(row));
       const match = this.#scanBlock(row, record);
-      if (match !== undefined && match !== this.#listedOffset()) yield* this.#add(match);
+      if (match !== undefined && match !== this.#listed.get(this.#partition))
+        yield* this.#add(match);
       previous = record;
       if (this.#spend(BLOCK_READ_UNITS)) yield;
     }

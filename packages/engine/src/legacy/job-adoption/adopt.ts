@@ -3,13 +3,7 @@
 import { utf8Size } from '@queen-ts/base';
 import { KV_LIMITS, readInstant } from '@queen-ts/protocol';
 import type { KvRow } from '@queen-ts/protocol';
-import {
-  JOBS_NAMESPACE,
-  SINCE_VERSION,
-  isJobId,
-  jobIdIn,
-  parseJobValue,
-} from '@queen-ts/protocol/internal';
+import { JOBS_NAMESPACE, isJobId, jobIdIn, parseJobValue } from '@queen-ts/protocol/internal';
 import type { JobValue } from '@queen-ts/protocol/internal';
 import { readDeadLetter } from '../../messaging/dead-letters/record.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -102,12 +96,12 @@ function secretsOfValue(state: State, job: Job, value: JobValue): Partial<Job> {
 }
 
 export function hasUnadopted(state: State): boolean {
-  return state.feature(KvState).unadopted.size > 0 && state.clusterVersion >= SINCE_VERSION.jobs;
+  return state.feature(KvState).unadopted.size > 0;
 }
 
 /** Whether a tenant has such rows. */
 export function hasUnadoptedOf(state: State, tenant: string): boolean {
-  return hasUnadopted(state) && state.feature(KvState).unadopted.has(tenant);
+  return state.feature(KvState).unadopted.has(tenant);
 }
 
 /** Looks at a tenant's next row. Returns false when none is left. */

@@ -26,48 +26,41 @@ describe('retryLimit counts the failures of one message', () => {
     'an ack for each message': (driver, items) => items.forEach((it) => driver.ack([it], GROUP)),
     'a transaction': (driver, items) => driver.transact({ acks: { [GROUP]: items } }),
   };
-  describe.each([1, 2])('at cluster version %i', (version) => {
-    test.each(Object.keys(ways))('with %s', (way) => {
-      const driver = new EngineDriver({}, version);
-      driver.configure('q', { retryLimit: 1 });
-      pushEach(driver, 6);
-      for (let payload = 0; payload < 6; payload += 1) {
-        const popped = driver.pop({ queue: 'q', group: GROUP });
-        ways[way](driver, failing(popped, payload).slice(0, payload === 0 ? 1 : 2));
-      }
-      expect(dead(driver)).toBe(0);
-      const effects = driver.entries.flatMap(({ head }) => {
-        const reader = new EntryHeadReader(head);
-        return Array.from({ length: reader.effectCount }, () => reader.next());
-      });
-      // Older nodes cannot read the retry record.
-      expect(effects.some((effect) => effect.retries !== undefined)).toBe(version > 1);
-    });
 
-    test('a batch that keeps failing as a whole is given up as a whole', () => {
-      const driver = new EngineDriver({}, version);
-      pushEach(driver, 3);
-      for (let i = 0; i < 4; i += 1) {
-        expect(dead(driver)).toBe(0);
-        driver.ack(failing(driver.pop({ queue: 'q', group: GROUP }), 0, 1, 2), GROUP);
-      }
-      expect(letters(driver)).toEqual([0, 1, 2]);
-    });
+  test.each(Object.keys(ways))('with %s', (way) => {
+    const driver = new EngineDriver();
+    driver.configure('q', { retryLimit: 1 });
+    pushEach(driver, 6);
+    for (let payload = 0; payload < 6; payload += 1) {
+      const popped = driver.pop({ queue: 'q', group: GROUP });
+      ways[way](driver, failing(popped, payload).slice(0, payload === 0 ? 1 : 2));
+    }
+    expect(dead(driver)).toBe(0);
+  });
 
-    test('the count of a message that retention removed is not passed on', () => {
-      const driver = new EngineDriver({}, version);
-      const pop = () => driver.pop({ queue: 'q', group: GROUP });
-      driver.configure('q', { retryLimit: 1, maxWaitTimeSeconds: 10 });
-      pushEach(driver, 1);
-      driver.ack([item(pop(), 0, 'failed')], GROUP);
-      driver.wait(11);
-      driver.push({ queue: 'q', data: 1 });
-      driver.cycle(() => driver.engine.planRetention(10));
-      driver.ack([item(pop(), 0, 'failed')], GROUP);
+  test('a batch that keeps failing as a whole is given up as a whole', () => {
+    const driver = new EngineDriver();
+    pushEach(driver, 3);
+    for (let i = 0; i < 4; i += 1) {
       expect(dead(driver)).toBe(0);
-      driver.ack([item(pop(), 0, 'failed')], GROUP);
-      expect(letters(driver)).toEqual([1]);
-    });
+      driver.ack(failing(driver.pop({ queue: 'q', group: GROUP }), 0, 1, 2), GROUP);
+    }
+    expect(letters(driver)).toEqual([0, 1, 2]);
+  });
+
+  test('the count of a message that retention removed is not passed on', () => {
+    const driver = new EngineDriver();
+    const pop = () => driver.pop({ queue: 'q', group: GROUP });
+    driver.configure('q', { retryLimit: 1, maxWaitTimeSeconds: 10 });
+    pushEach(driver, 1);
+    driver.ack([item(pop(), 0, 'failed')], GROUP);
+    driver.wait(11);
+    driver.push({ queue: 'q', data: 1 });
+    driver.cycle(() => driver.engine.planRetention(10));
+    driver.ack([item(pop(), 0, 'failed')], GROUP);
+    expect(dead(driver)).toBe(0);
+    driver.ack([item(pop(), 0, 'failed')], GROUP);
+    expect(letters(driver)).toEqual([1]);
   });
 
   test('a message that fails for the first time is not given up with one that is exhausted', () => {
@@ -103,14 +96,18 @@ describe('retryLimit counts the failures of one message', () => {
     expect(letters(driver)).toEqual([1]);
   });
 
-  test('a count from cluster version 1 goes on after the upgrade', () => {
-    const driver = new EngineDriver({}, 1);
+  test('a count from cluster version 1, which names no messages, goes on', () => {
+    const driver = new EngineDriver();
     const fail = () =>
       driver.ack([item(driver.pop({ queue: 'q', group: GROUP }), 0, 'failed')], GROUP);
     pushEach(driver, 1);
     fail();
     fail();
-    driver.cycle(() => driver.engine.planClusterVersion(2));
+    const reader = new EntryHeadReader(driver.entries.at(-1).head);
+    const effects = Array.from({ length: reader.effectCount }, () => reader.next());
+    driver.applyEffects([
+      { ...effects.find((it) => it.retries !== undefined), retries: undefined },
+    ]);
     fail();
     fail();
     expect(driver.deadLetters()).toMatchObject([{ retryCount: 3 }]);

@@ -2,7 +2,6 @@
 // to the first failed message, and also to later ones as long as exactly the same ones fail with it.
 
 import type { CursorPutEffect, QueueOptions } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { incremented } from '../../state/numbers.ts';
 import type { State } from '../../state/state.ts';
 import { hashPair } from '../../tables/hash.ts';
@@ -67,7 +66,6 @@ export class Failures {
   /** Adds this failure of the message at `offset` to a row, and starts its backoff. */
   charge(state: State, row: CursorPutEffect, offset: number): CursorPutEffect {
     const retryCount = incremented(this.before(offset));
-    if (state.clusterVersion < SINCE_VERSION.retryRecords) return { ...row, retryCount };
     const batchEnd = this.#offsets.at(-1)! + 1;
     const failedToExclusive = retryCount === 1 ? batchEnd : Math.min(batchEnd, this.#toExclusive);
     const failure = { partition: row.partition, offset, failures: retryCount, nowUs: state.nowUs };

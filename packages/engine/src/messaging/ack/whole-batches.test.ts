@@ -1,17 +1,19 @@
-// Pops and acks of many partitions: one effect for the common case, and the general code for the rest. Cluster
-// version 2 has only the general code, so it tells what the results must be.
+// Pops and acks of many partitions: one effect for the common case, and the general code for the rest. The general
+// code alone tells what the results must be.
 
-import { CLUSTER_VERSION_MAX, EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
 import { describe, expect, test, vi } from 'vitest';
 import { NUMBER_END } from '../../state/numbers.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
+import { Completions } from '../groups/completions.ts';
+import { FirstDeliveries } from '../pop/first-deliveries.ts';
 
 const PARTITIONS = 6;
 
 /** Two appends of one message to each partition. */
-function filled({ version = 3, hasIds = true, limits = {} } = {}) {
-  const driver = new EngineDriver(limits, version);
+function filled({ hasIds = true, limits = {} } = {}) {
+  const driver = new EngineDriver(limits);
   for (const round of [0, 1]) {
     driver.push(
       Array.from({ length: PARTITIONS }, (_, i) => ({
@@ -60,12 +62,18 @@ describe.each([true, false])('with client ids: %s', (hasIds) => {
   };
 
   test.each(Object.keys(changes))('%s takes only its partition out of the loop', (name) => {
-    const [general, batched] = [2, 3].map((version) => {
-      const driver = filled({ version, hasIds });
+    const [general, batched] = [true, false].map((isGeneral) => {
+      const driver = filled({ hasIds });
+      const spies = isGeneral
+        ? [vi.spyOn(FirstDeliveries.prototype, 'claim'), vi.spyOn(Completions.prototype, 'accepts')]
+        : [];
+      for (const spy of spies) spy.mockReturnValue(false);
       const verdicts = driver.ack(changes[name](itemsOf(popAll(driver))));
       const effects = cursorEffects(driver);
       driver.wait(11);
-      return { effects, verdicts, again: popAll(driver, { autoAck: true }).messages, driver };
+      const again = popAll(driver, { autoAck: true }).messages;
+      for (const spy of spies) spy.mockRestore();
+      return { effects, verdicts, again, driver };
     });
     expect(batched.effects[0]).toEqual([EFFECT.CURSORS_COMPLETE, PARTITIONS - 1]);
     expect(general.effects.every(([kind]) => kind === EFFECT.CURSOR_PUT)).toBe(true);
@@ -81,7 +89,7 @@ describe.each([true, false])('with client ids: %s', (hasIds) => {
 
 test('the scattered items of a partition are decided together when its number exceeds 32 bits', () => {
   const [short, wide] = [1, NUMBER_END].map((numberMin) => {
-    const driver = filled({ version: CLUSTER_VERSION_MAX, limits: { numberMin } });
+    const driver = filled({ limits: { numberMin } });
     const items = itemsOf(popAll(driver));
     const verdicts = driver.ack([...items, { ...items[2], status: 'failed' }]);
     return { partition: items[2].partition, verdicts, effects: cursorEffects(driver) };

@@ -13,7 +13,7 @@ import {
   splitTenantKey,
 } from '@queen-ts/protocol';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
-import { NO_LANE, withOriginalId, SINCE_VERSION, originalIdOf } from '@queen-ts/protocol/internal';
+import { NO_LANE, withOriginalId, originalIdOf } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { planPush } from '../push/push.ts';
@@ -48,10 +48,7 @@ export function planReplayDeadLetter(
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
-  const headers =
-    state.clusterVersion >= SINCE_VERSION.originalIds
-      ? withOriginalId(record.headers, record.transactionId)
-      : record.headers;
+  const headers = withOriginalId(record.headers, record.transactionId);
   const copy = singlePush(context, {
     queue,
     partition,

@@ -1,6 +1,6 @@
 // Checks redrives to the failed group against a model: every group gets exactly its own messages.
 
-import { clusterVersionOf, CONSUMPTION } from '@queen-ts/protocol';
+import { CONSUMPTION } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
@@ -202,17 +202,6 @@ test('at the memory budget the dead letter is kept', () => {
   consume(driver, 'a', 'dlq');
   expect(redrive(driver)).toMatchObject({ kind: 'refused', code: 'state_full' });
   expect(driver.deadLetters()).toHaveLength(1);
-});
-
-test('only the plain replay works below cluster version 2', () => {
-  const replay = { kind: 'replayDeadLetter' };
-  const commands = [
-    replay,
-    { ...replay, onlyFailedGroup: true },
-    { kind: 'redrive' },
-    { kind: 'discard' },
-  ];
-  expect(commands.map((command) => clusterVersionOf(command))).toEqual([1, 2, 2, 2]);
 });
 
 test.each(['repair', 'pop'])('a %s of a conflating group takes its own newest message', (how) => {

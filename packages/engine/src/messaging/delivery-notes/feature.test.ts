@@ -116,11 +116,3 @@ test('a tenant fills only its own share, its acks go on, and its deletion leaves
   }
   expect(owners()).toEqual(['globex,e', 'globex,w']);
 });
-
-test('cluster version 2 writes neither errors nor the start of a lease', () => {
-  const driver = new EngineDriver({}, 2);
-  driver.push({ queue: 'q' });
-  driver.ack([item(driver.pop({ queue: 'q', group: GROUP }), 0, 'failed', ERROR)], GROUP);
-  driver.pop({ queue: 'q', group: GROUP, shared: { worker: 7 } });
-  expect(explain(driver)).toMatchObject({ holder: undefined, failures: { lastError: undefined } });
-});

@@ -2,7 +2,6 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { CursorPutEffect, PopCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { writeU56 } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
@@ -35,7 +34,6 @@ export function noteError(
   { offset, text }: { readonly offset: number; readonly text: string },
 ): void {
   const { state } = context;
-  if (state.clusterVersion < SINCE_VERSION.deliveryNotes) return;
   const bytes = cutUtf8(text, ERROR_BYTES_MAX);
   const value = new Uint8Array(OFFSET_BYTES + bytes.length);
   writeU56(value, 0, offset);

@@ -2,25 +2,18 @@
 // state shows a change only after the flush, so a caller adds each cursor once and does not read it again.
 
 import { EFFECT } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { NamedBatch } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import type { State } from '../../state/state.ts';
 import { unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { Reservations } from '../dead-letters/reservations.ts';
 
 /** Applying a cursor may visit every group of its queue. This bounds the visits that are not charged yet. */
 const PENDING_VISITS_MAX = 8192;
 
-/** Whether the effects on many cursors exist, and can describe the cursors of this group. */
-export function allowsBatches(state: State, group: GroupState): boolean {
-  return (
-    state.clusterVersion >= SINCE_VERSION.batchEntries &&
-    !group.isPopMode &&
-    !group.conflation &&
-    group.handouts === 0
-  );
+/** Whether the effects on many cursors can describe the cursors of this group. */
+export function allowsBatches(group: GroupState): boolean {
+  return !group.isPopMode && !group.conflation && group.handouts === 0;
 }
 
 /** Cursors that move forward and become idle. */
@@ -44,7 +37,7 @@ export class Completions {
     const row = cursors.index.partitionOf(cursorRow);
     return (
       cursors.next.get(cursorRow) < toExclusive &&
-      allowsBatches(state, group) &&
+      allowsBatches(group) &&
       !cursors.hasRetries(cursorRow) &&
       !this.meetsReservation(group, row, toExclusive) &&
       (group.queue.jobCount === 0 || this.#context.jobs.allowsBatch({ group, row }))

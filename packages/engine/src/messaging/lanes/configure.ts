@@ -3,7 +3,7 @@
 
 import { implicitQueueOptions } from '@queen-ts/protocol';
 import type { CommandOf, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
-import { SINCE_VERSION, TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { namedBytes } from '../../state/tenancy/object-bytes.ts';
@@ -40,7 +40,7 @@ export function planConfigureTopic(context: PlanContext, command: Command): Outc
     queue: name,
     queueId,
     mode: 'merge',
-    options: { ...(known ? keptOff(known, options) : newOptions(context, name)), ...options },
+    options: { ...(known ? keptOff(known, options) : newOptions(name)), ...options },
   });
   if (configured.kind === 'refused') return configured;
   const isSame =
@@ -56,11 +56,11 @@ export function configsEffect(queue: number, configs: Configs): EffectOf<'topicC
 }
 
 /** Only a queue that begins as a topic gets Kafka's rules unasked. They take the place of a default preset. */
-function newOptions({ state }: PlanContext, name: string): Command['options'] {
+function newOptions(name: string): Command['options'] {
   return {
     ...implicitQueueOptions(name),
     preset: null,
-    kafkaCleanup: state.clusterVersion >= SINCE_VERSION.topicCleanup,
+    kafkaCleanup: true,
   };
 }
 

@@ -1,21 +1,16 @@
 // Makes a topic a plain queue again. Its lanes stay as empty rows, so their offsets go on if it becomes a topic once more.
 
 import type { Refused } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { trim } from './trim.ts';
 
 /** Why a queue must stay a topic, if so. */
 export function refuseTopicEnd({ state }: PlanContext, queue: QueueState): Refused | undefined {
-  let message;
-  if (state.clusterVersion < SINCE_VERSION.topicRemoval) {
-    message = `kafkaPartitions can return to 0 from cluster version ${SINCE_VERSION.topicRemoval} on: upgrade every member`;
-  } else if (state.features.lowestCommit(state, queue, 0) < Infinity) {
-    message =
-      'kafkaPartitions cannot return to 0 while Kafka groups have commits for the topic: delete those groups or their offsets';
-  }
-  return message === undefined ? undefined : { kind: 'refused', code: 'bad_request', message };
+  if (state.features.lowestCommit(state, queue, 0) === Infinity) return undefined;
+  const message =
+    'kafkaPartitions cannot return to 0 while Kafka groups have commits for the topic: delete those groups or their offsets';
+  return { kind: 'refused', code: 'bad_request', message };
 }
 
 /** Removes the records and configs of a topic. The messages of its partitions stay. */

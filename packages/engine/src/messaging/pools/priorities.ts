@@ -1,7 +1,6 @@
 // Writes and removes the rows that give partitions a priority.
 
 import type { EffectOf } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { Priorities, decodeMark, unpassedFrom } from '../../state/pools/priorities.ts';
 import { isBehind } from '../../state/routing/routes.ts';
@@ -21,11 +20,6 @@ export interface Urgent {
   readonly priority: number;
 }
 
-/** A priority as the cluster can store it: members of older releases know none. */
-export function storedPriority({ clusterVersion }: State, priority = 0): number {
-  return clusterVersion >= SINCE_VERSION.pools ? priority : 0;
-}
-
 /** Those of the messages appended to one partition that no later one with as high a priority follows. */
 export function urgentOf(
   priorities: Uint8Array,
@@ -43,7 +37,7 @@ export function urgentOf(
 /** Call it after the message's append. */
 export function markPriority(context: PlanContext, { row, offset, priority }: Urgent): void {
   const { state } = context;
-  if (storedPriority(state, priority) === 0) return;
+  if (priority === 0) return;
   chargeWork(state, WORK.ROW);
   const partition = state.partitions.number.get(row);
   const waitSeconds = WAIT_SECONDS.MIN;

@@ -35,15 +35,12 @@ describe('claims in pop mode', () => {
     expect(take(driver, 5).reason).toBe('leased');
   });
 
-  test('a pop of many partitions writes its lease once, but not before cluster version 7', () => {
-    const [before, after] = [6, 7].map((version) => {
-      const driver = new EngineDriver({}, version);
-      driver.push(Array.from({ length: 100 }, (_, i) => ({ queue: 'q', partition: `p${i}` })));
-      setMode(driver);
-      expect(take(driver, 100, { partitions: 100 }).messages).toHaveLength(100);
-      return driver.entries.at(-1)!.head.length;
-    });
-    expect(before! - after!).toBeGreaterThan(99 * 20);
+  test('a pop of many partitions writes its lease once', () => {
+    const driver = new EngineDriver();
+    driver.push(Array.from({ length: 100 }, (_, i) => ({ queue: 'q', partition: `p${i}` })));
+    setMode(driver);
+    expect(take(driver, 100, { partitions: 100 }).messages).toHaveLength(100);
+    expect(driver.entries.at(-1)!.head.length).toBeLessThan(100 * 10);
   });
 
   test('what is not acked in its window comes back with the next attempt', () => {

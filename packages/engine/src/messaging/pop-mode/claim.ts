@@ -23,7 +23,7 @@ import { readCursor, released } from '../groups/cursor-row.ts';
 import { seedOfTarget, visibleEnd } from '../pop/claiming.ts';
 import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
 import { holdsForeignKey } from '../pop/foreign-key.ts';
-import { allowsGaps, takeOffsets, uncancelledOffsets, withMarks } from '../pop/job-claims.ts';
+import { takeOffsets, uncancelledOffsets, withMarks } from '../pop/job-claims.ts';
 import { reserveSolo } from '../pop/solo.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
@@ -171,9 +171,7 @@ function freshEnd(
 ): number {
   const end = Math.min(toExclusive, unreservedEnd(state, target, from));
   if (target.queue.jobCount === 0) return end;
-  return allowsGaps(state)
-    ? jobs.unsuspendedEnd(target, from, end, countMax)
-    : jobs.uncancelledEnd(target, from, end);
+  return jobs.unsuspendedEnd(target, from, end, countMax);
 }
 
 /** Drops the last offsets if the entry has no room for their jobs' records. Returns whether it did. */

@@ -2,7 +2,6 @@
 // pop reports the same. Messages at a first attempt that is not their last are left out, and cost nothing.
 
 import type { Claim, PopOutcome } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { Failures } from '../ack/failures.ts';
@@ -15,7 +14,7 @@ type Attempt = Pick<Run, 'attempt' | 'isLastAttempt'>;
 
 /** The outcome with `attempts`, if a message is redelivered or has only one attempt. */
 export function withAttempts(state: State, outcome: PopOutcome): PopOutcome {
-  if (outcome.autoAck || state.clusterVersion < SINCE_VERSION.attempts) return outcome;
+  if (outcome.autoAck) return outcome;
   const { cursors, partitions } = state;
   let runs: Run[] | undefined;
   let group: GroupState | undefined;

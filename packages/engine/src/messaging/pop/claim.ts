@@ -3,7 +3,6 @@
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { newCursor } from '../../state/cursors.ts';
 import { unsettledRun } from '../../state/handouts.ts';
 import { incremented } from '../../state/numbers.ts';
@@ -29,7 +28,7 @@ import { leaseEndUs, seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
-import { SCANS_PER_CANCELLED, allowsGaps, takeOffsets, uncancelledOffsets } from './job-claims.ts';
+import { SCANS_PER_CANCELLED, takeOffsets, uncancelledOffsets } from './job-claims.ts';
 import { leaseStartUs } from './leases.ts';
 import { SEARCH_STEP, newestUncancelledEnd } from './newest-uncancelled.ts';
 import { noteLimited, reserveSolo } from './solo.ts';
@@ -124,9 +123,7 @@ function claimOrdered(
   const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
   if (uncancelledTo === start) return jobs.passCancelled(target, start);
   const hasGaps =
-    uncancelledTo < Math.min(visibleTo, start + claiming.messagesLeft) &&
-    !group.conflation &&
-    allowsGaps(state);
+    uncancelledTo < Math.min(visibleTo, start + claiming.messagesLeft) && !group.conflation;
   const end =
     group.conflation && (uncancelledTo < visibleTo || state.feature(Reservations).table.count > 0)
       ? newestUncancelledEnd(context, target, { from: start, toExclusive: visibleTo })
@@ -314,10 +311,8 @@ function lease(
   leased.leaseExpiresUs = leaseEndUs(context.state, claiming, target.queue);
   leased.leaseFrom = batch.from;
   leased.leaseToExclusive = batch.toExclusive;
-  if (context.state.clusterVersion >= SINCE_VERSION.deliveryNotes) {
-    leased.leasedUs = leaseStartUs(context.state, target.group);
-    leased.worker = command.shared?.worker ?? 0;
-  }
+  leased.leasedUs = leaseStartUs(context.state, target.group);
+  leased.worker = command.shared?.worker ?? 0;
   leased.attemptFrom = attemptFrom;
   leased.attemptCount = attemptCount;
   context.emit(leased);

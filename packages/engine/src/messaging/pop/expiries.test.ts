@@ -9,8 +9,8 @@ const sweep = (driver) => driver.cycle(() => driver.engine.planSweep());
 const letters = (driver) => driver.deadLetters().map((it) => it.data);
 
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
-  function limited(maxDeliveries, version = 2) {
-    const driver = new EngineDriver({}, version);
+  function limited(maxDeliveries) {
+    const driver = new EngineDriver();
     const limit = (queue, max) => {
       driver.configure(queue, {
         leaseTime: 1,

@@ -44,7 +44,7 @@ export class FirstDeliveries {
     this.#pauses = pauses.covers(group) ? pauses : undefined;
     // The partition at `soloOrdinal` may come up twice in one pop.
     this.#isEnabled =
-      allowsBatches(context.state, group) &&
+      allowsBatches(group) &&
       group.soloOrdinal < 0 &&
       claiming.partitionRate === undefined &&
       queue.delayUs === 0 &&

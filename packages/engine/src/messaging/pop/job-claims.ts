@@ -2,10 +2,9 @@
 // that it delivers, so an ack of its last message ends its lease.
 
 import type { BlockSpan, Claim, PopOutcome } from '@queen-ts/protocol';
-import { JOB_LIMITS, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS } from '@queen-ts/protocol/internal';
 import type { GroupAt, JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
 import type { Claiming } from './claiming.ts';
 import { takeSpans } from './spans.ts';
@@ -35,11 +34,6 @@ export function withRecalledMarks({ state, jobs }: PlanContext, outcome: PopOutc
       : withMarks(claim, jobs.marksOf({ group, row }, claim.spans));
   });
   return { ...outcome, claims };
-}
-
-/** An older leader would deliver the gaps of a lease to a repeated pop. */
-export function allowsGaps({ clusterVersion }: State): boolean {
-  return clusterVersion >= SINCE_VERSION.compactJobs;
 }
 
 /** The first `countMax` offsets of a range that are not cancelled jobs, as far as the pop's scans reach. */

@@ -1,4 +1,4 @@
-// What a push writes to the log at each cluster version, and that old and new blocks work in one partition.
+// What a push writes to the log, and that full and single blocks work in one partition.
 
 import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
 import { singleEffects } from '@queen-ts/protocol/internal';
@@ -20,16 +20,12 @@ function lastEntry({ entries }) {
   return { ...entry, kinds, appends, formats: appends.map((it) => entry.payload[it.blockStart]) };
 }
 
-test.each([
-  [1, [EFFECT.APPEND, EFFECT.APPEND, EFFECT.APPEND], [2, 2, 2]],
-  [2, [EFFECT.APPEND, EFFECT.APPEND, EFFECT.APPEND], [2, 2, 2]],
-  [3, [EFFECT.APPENDS], [2, 3, 3]],
-])('a push to two queues at cluster version %i', (version, kinds, formats) => {
-  const driver = new EngineDriver({}, version);
+test('a push to two queues is one effect, with single blocks where they fit', () => {
+  const driver = new EngineDriver();
   const items = (id) => [...spread(2, id), ...spread(1, id, 'other'), ...spread(1, `${id}2`)];
   driver.push(items('a'));
   driver.push(items('b'));
-  expect(lastEntry(driver)).toMatchObject({ kinds, formats });
+  expect(lastEntry(driver)).toMatchObject({ kinds: [EFFECT.APPENDS], formats: [2, 3, 3] });
   checkTotals(driver.replica, driver.nowUs);
 });
 
@@ -48,12 +44,11 @@ test('a wide push takes one effect for 1,024 partitions, and leaves out its dupl
   expect(driver.replica.counters().rememberedIds).toBe(2100);
 });
 
-test('a partition with blocks from before and after the upgrade is found again without any cache', () => {
-  const driver = new EngineDriver({}, 2);
+test('a partition with full and single blocks is found again without any cache', () => {
+  const driver = new EngineDriver();
   driver.checksRows = false;
   const ids = Array.from({ length: 150 }, (_, i) => `id-${i}`);
   const originals = ids.map((id, i) => {
-    if (i === 50) driver.cycle(() => driver.engine.planClusterVersion(3));
     return driver.push({ queue: 'q', id, data: 'x'.repeat(i % 40 === 0 ? 20_000 : i) })[0];
   });
   const frozen = driver.engine.freeze();

@@ -1,9 +1,7 @@
 // Writes the blocks of a push side by side into the entry's payload, and emits one effect for all of them.
-// Below cluster version 3 it writes full blocks, and emits one effect for each.
 
 import { EFFECT, SEALING, writeBlock } from '@queen-ts/protocol';
 import type { BlockSource, EncodedLinks, LinkedBlock, PushCommand } from '@queen-ts/protocol';
-import { splitAppends, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { AppendsEffect, PrebuiltBody } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { laneWriterOf } from '../lanes/lane-writer.ts';
@@ -31,7 +29,7 @@ export class NextBlock implements BlockSource, LinkedBlock {
   readonly messageId: [number, number, number, number];
   links = NO_LINKS;
   isSealed = false;
-  readonly allowsSingle: boolean;
+  readonly allowsSingle = true;
   readonly #context: PlanContext;
   readonly #plan: PushPlan;
 
@@ -45,7 +43,6 @@ export class NextBlock implements BlockSource, LinkedBlock {
     this.createdUs = state.nowUs;
     this.entryIndex = state.entryIndex;
     this.messageId = [idBase[0], idBase[1], idBase[2], idBase[3]];
-    this.allowsSingle = state.clusterVersion >= SINCE_VERSION.batchEntries;
   }
 
   /** Describes the block for a partition that exists. */
@@ -129,7 +126,6 @@ export class Appender {
     const effect = this.#effect;
     if (effect === undefined) return;
     this.#effect = undefined;
-    if (this.#block.allowsSingle) this.#context.emit(effect);
-    else for (const append of splitAppends(effect)) this.#context.emit(append);
+    this.#context.emit(effect);
   }
 }

@@ -3,8 +3,9 @@
 
 import { InvariantError } from '@queen-ts/base';
 import { BLOCK_FLAG, BlockReader, ID_WORDS, payloadOf } from '@queen-ts/protocol';
-import { BlockLayout, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { BlockLayout } from '@queen-ts/protocol/internal';
 import type { AppendsEffect } from '@queen-ts/protocol/internal';
+import { hasLinkKeys } from '../../legacy/old-versions/index.ts';
 import type { DedupIndex } from '../../tables/dedup-index.ts';
 import { partitionRowByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -67,7 +68,7 @@ function appendToQueue(
     readLayout(state, effect.partitions[i]!);
     appendBlock(state, queue, rows[i]!);
     if (queue.dedupUs > 0 && (LAYOUT.flags & BLOCK_FLAG.ALL_MINTED) === 0) {
-      collectKeys(state, state.dedup.indexOf(queue, state.clusterVersion));
+      collectKeys(state, state.dedup.indexOf(queue, state));
       queue.newestIdUs = state.nowUs;
     }
     if (isListed) listBlock(state, queue, effect.partitions[i]!);
@@ -127,9 +128,7 @@ function collectKeys(state: State, index: DedupIndex): void {
   KEYS.index = index;
   const { bytes } = state.payload;
   const hashKey = state.identity?.hashKey;
-  const mayHaveLinks =
-    (LAYOUT.flags & BLOCK_FLAG.HAS_CLIENT_IDS) !== 0 &&
-    state.clusterVersion >= SINCE_VERSION.linkKeys;
+  const mayHaveLinks = (LAYOUT.flags & BLOCK_FLAG.HAS_CLIENT_IDS) !== 0 && hasLinkKeys(state);
   const block = mayHaveLinks ? new BlockReader(payloadOf(bytes), BLOCK) : undefined;
   if (block !== undefined) block.hashKey = hashKey;
   for (let ordinal = 0; ordinal < BLOCK.count; ordinal += 1) {

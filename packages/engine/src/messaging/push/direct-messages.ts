@@ -3,7 +3,6 @@
 // and passes on to the partitions that get their copies.
 
 import type { PushCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -40,12 +39,7 @@ export function markDirect(
   row: number,
 ): void {
   const { state } = context;
-  if (
-    state.clusterVersion < SINCE_VERSION.directMessages ||
-    queue.isHidden ||
-    command.isReturn === true
-  )
-    return;
+  if (queue.isHidden || command.isReturn === true) return;
   const entered = command.madeBy === 'route' ? markOfSource(state, queue, row) : queue.number;
   if (entered === 0) return;
   const partition = state.partitions.number.get(row);

@@ -2,7 +2,8 @@
 // at offset 0, so a writer with a stale view would meet its condition a second time.
 
 import type { Effect } from '@queen-ts/protocol';
-import { allows, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { allows } from '@queen-ts/protocol/internal';
+import { leavesOffsetsUnmarked } from '../../legacy/old-versions/index.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -63,7 +64,6 @@ export const KEPT_OFFSETS: EngineFeature = {
 /** Marks the partition at `row`, and its queue if that has partitions from cluster version 5. */
 export function keepOffset(context: PlanContext, row: number): void {
   const { state, scope } = context;
-  if (state.clusterVersion < SINCE_VERSION.keptOffsets) return;
   const marks = marksOf(state);
   const partition = state.partitions.number.get(row);
   if (!marks.has(partition)) context.emit({ kind: 'offsetKept', partition });
@@ -78,7 +78,7 @@ export function keepOffset(context: PlanContext, row: number): void {
 /** Call it after the cluster version was raised from `before`. */
 export function noteUnmarked(context: PlanContext, before: number): void {
   const { nextQueue: queue, nextPartition: partition } = context.state;
-  if (before === SINCE_VERSION.conditionalAppends)
+  if (leavesOffsetsUnmarked({ clusterVersion: before }))
     context.emit({ kind: 'offsetsUnmarked', queue, partition });
 }
 

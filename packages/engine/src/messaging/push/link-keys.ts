@@ -4,7 +4,7 @@
 import { decodeUtf8 } from '@queen-ts/base';
 import { headersSizeAt, ID_WORDS } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
-import { HEADERS_PREFIX_SIZE, LINK_HEADER, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { HEADERS_PREFIX_SIZE, LINK_HEADER } from '@queen-ts/protocol/internal';
 import type { DedupIndex } from '../../tables/dedup-index.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -55,8 +55,7 @@ export function findLinked(
   for (const offset of [...own, ...offsetsOf(words.subarray(at))]) {
     if (offset < partitions.logStart.get(row)) {
       // Only a link's own key shows that a removed message was the same one.
-      const isSame = own.includes(offset) || state.clusterVersion < SINCE_VERSION.linkKeys;
-      if (isSame && removedBeforeUs(state, row) >= sinceUs) return offset;
+      if (own.includes(offset) && removedBeforeUs(state, row) >= sinceUs) return offset;
       continue;
     }
     const record = storedBlock(blocks.firstAtOrAfter(row, offset), offset);

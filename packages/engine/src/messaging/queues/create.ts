@@ -2,7 +2,6 @@
 
 import { EFFECT, implicitQueueOptions, patchQueueOptions, tenantField } from '@queen-ts/protocol';
 import type { Id128, QueueOptions, Refused } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -70,13 +69,9 @@ export function ensureQueue(context: PlanContext, name: string): QueueState {
 }
 
 /** The options of a new queue under the leader's default preset. The effect carries them to the other members. */
-export function withDefaultPreset(
-  { state, limits }: PlanContext,
-  options: QueueOptions,
-): QueueOptions {
+export function withDefaultPreset({ limits }: PlanContext, options: QueueOptions): QueueOptions {
   const preset = limits.defaultPreset;
-  const since = preset === 'live' ? SINCE_VERSION.livePreset : SINCE_VERSION.presets;
-  if (preset === undefined || state.clusterVersion < since) return options;
+  if (preset === undefined) return options;
   return patchQueueOptions(options, { preset });
 }
 

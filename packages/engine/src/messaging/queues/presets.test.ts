@@ -32,21 +32,15 @@ test('a preset does not turn on a retentionSeconds that was off', () => {
   expect(driver.configure('q', { preset: 'jobs' }).options.retentionEnabled).toBe(false);
 });
 
-test.each([
-  [4, undefined],
-  [5, 'events'],
-])('at cluster version %i, a queue that a push creates has the preset %s', (version, preset) => {
-  const driver = new EngineDriver({ defaultPreset: 'events' }, version);
+test('a queue that a push creates has the default preset', () => {
+  const driver = new EngineDriver({ defaultPreset: 'events' });
   pushEach(driver, 1);
-  expect(driver.configure('q', {}).options.preset).toBe(preset);
+  expect(driver.configure('q', {}).options.preset).toBe('events');
 });
 
-test.each([
-  [5, undefined],
-  [6, 'live'],
-])('at cluster version %i, the default preset live gives %s', (version, preset) => {
-  const driver = new EngineDriver({ defaultPreset: 'live' }, version);
-  expect(driver.configure('q', {}).options.preset).toBe(preset);
+test('the default preset may be live', () => {
+  const driver = new EngineDriver({ defaultPreset: 'live' });
+  expect(driver.configure('q', {}).options.preset).toBe('live');
 });
 
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {

@@ -15,8 +15,7 @@ import type {
   Refused,
   RequestId,
 } from '@queen-ts/protocol';
-import { callerOfAccess, SINCE_VERSION } from '@queen-ts/protocol/internal';
-import { UNPARTED_VALUE_BYTES_MAX } from '../../state/checkpoint-format.ts';
+import { callerOfAccess } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { ownerOf } from '../../state/tenancy/owner.ts';
@@ -34,15 +33,9 @@ import { resultMemoryFactor } from './reserve.ts';
 const NOT_KEPT = Uint8Array.of(0);
 
 /** What is remembered of an encoded outcome. */
-export function rememberedForm(
-  { state, limits, subjects }: PlanContext,
-  outcome: Uint8Array,
-): Uint8Array {
+export function rememberedForm({ limits, subjects }: PlanContext, outcome: Uint8Array): Uint8Array {
   const bytes = subjects.length === 0 ? outcome : withSubjects(subjects, outcome);
-  const isTooLarge =
-    bytes.length > limits.outcomeBytesMax ||
-    (bytes.length > UNPARTED_VALUE_BYTES_MAX && state.clusterVersion < SINCE_VERSION.largeRecords);
-  return isTooLarge ? NOT_KEPT : bytes;
+  return bytes.length > limits.outcomeBytesMax ? NOT_KEPT : bytes;
 }
 
 /** The table that remembers a request's outcome. */

@@ -2,8 +2,9 @@
 
 import { tenantKey } from '@queen-ts/protocol';
 import type { Effect, EffectOf } from '@queen-ts/protocol';
-import { fieldReader, filterOf, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { fieldReader, filterOf } from '@queen-ts/protocol/internal';
 import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
+import { hasLastingRoutes } from '../../legacy/old-versions/index.ts';
 import { queueByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { AppendJournal, comparePositions } from '../../state/routing/append-list.ts';
@@ -70,7 +71,7 @@ export function applyRoutePut(state: State, effect: EffectOf<'routePut'>): void 
 
 /** Call it before a route loses its rules. */
 function noteDeletedFilter(state: State, route: Route): void {
-  if (route.group === undefined || state.clusterVersion < SINCE_VERSION.lastingRoutes) return;
+  if (route.group === undefined || !hasLastingRoutes(state)) return;
   if (currentRules(route).some(({ stored }) => stored.where !== NO_FILTER))
     state.feature(DeletedFilters).add(route.queue, route.group);
 }
@@ -137,7 +138,7 @@ export function forgetRoutes(state: State, queue: QueueState): void {
   for (const it of [queue, ...retired]) setRetired(state, it, undefined);
   for (const reader of readers.slice()) {
     const rule = currentRules(reader).find(({ source }) => source === queue);
-    if (rule && reader.group === undefined && state.clusterVersion >= SINCE_VERSION.lastingRoutes) {
+    if (rule && reader.group === undefined && hasLastingRoutes(state)) {
       const { source, where, partitionBy } = rule.stored;
       setAwaited(state, reader, [
         ...reader.awaited,

@@ -110,7 +110,6 @@ export class Copies {
       clientIds: new Uint32Array(this.#ids),
       traceIds: new Uint32Array(this.#traceIds),
       sealings: Uint8Array.of(this.#sealing),
-      hasHeaders: true,
       originalOffsets: this.#originalOffsets,
       ...(this.#priorities.length > 0 && {
         priorities: Uint8Array.from({ length: this.count }, (_, i) => this.#priorities[i] ?? 0),

@@ -1,7 +1,6 @@
 // Notes which removed messages a route or a reader of the feed may have missed.
 
 import type { BlockRecord } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { LogPosition } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -19,12 +18,11 @@ const SEARCHED_MAX = 64;
 /** Notes that a queue is about to be deleted. */
 export function noteDeleted(context: PlanContext, queue: QueueState): void {
   const { state } = context;
-  if (state.clusterVersion < SINCE_VERSION.routing || queue.isHidden) return;
+  if (queue.isHidden) return;
   const { tenant, name } = queue;
   const retained = queue.retainedMessages === 0 ? 0 : queue.newestEntry;
   const through = Math.max(retained, state.feature(Removals).through.get(queue) ?? 0);
-  const kind = state.clusterVersion < SINCE_VERSION.deletedQueues ? 'queueLost' : 'deletedQueuePut';
-  if (through > 0) context.emit({ kind, tenant, name, through });
+  if (through > 0) context.emit({ kind: 'deletedQueuePut', tenant, name, through });
   const routes = queue.routing?.readers.filter(({ group }) => group === undefined) ?? [];
   for (const route of routes) {
     const rules = route.rules.filter(({ source }) => source === queue).map((it) => it.stored);
@@ -74,7 +72,7 @@ function unreadCount(
 /** Notes that a queue loses messages, of which the newest is in the entry `through`. */
 export function noteRemoved(context: PlanContext, queue: QueueState, through: number): void {
   const { state } = context;
-  if (state.clusterVersion < SINCE_VERSION.routing || queue.isHidden) return;
+  if (queue.isHidden) return;
   if (through > (state.feature(Removals).through.get(queue) ?? 0))
     context.emit({ kind: 'messagesRemoved', queue: queue.number, through });
 }
@@ -106,8 +104,7 @@ function addExpired(context: PlanContext, route: Route, count: number, isUpperBo
   if (count <= 0) return;
   // The removed messages are counted without being read.
   const hasFilter = route.rules.some(({ stored }) => stored.where !== NO_FILTER);
-  const isMarked =
-    (isUpperBound || hasFilter) && context.state.clusterVersion >= SINCE_VERSION.lastingRoutes;
+  const isMarked = isUpperBound || hasFilter;
   const { stall, unrouted, expired } = route;
   context.emit({
     kind: 'routeHealth',

@@ -11,12 +11,7 @@ import {
   SEALING,
 } from '@queen-ts/protocol';
 import type { PayloadReader } from '@queen-ts/protocol';
-import {
-  Candidate,
-  isPlaceholder,
-  PayloadFields,
-  SINCE_VERSION,
-} from '@queen-ts/protocol/internal';
+import { Candidate, isPlaceholder, PayloadFields } from '@queen-ts/protocol/internal';
 import type { LogPosition } from '@queen-ts/protocol/internal';
 import { Priorities } from '../../state/pools/priorities.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -274,11 +269,7 @@ export class Pass {
     const plain = mustSeal ? message.payload : undefined;
     const payload = plain && this.#cipher!.seal(plain, message.bindingIn(queue.name, partition));
     const sealing = wasSealed || mustSeal ? SEALING.SEALED : SEALING.WAIVED;
-    reader.copies ??= new Copies(
-      message.block.producerSub,
-      sealing,
-      queue.isHidden && this.#context.state.clusterVersion >= SINCE_VERSION.originalOffsets,
-    );
+    reader.copies ??= new Copies(message.block.producerSub, sealing, queue.isHidden);
     reader.copies.add(message, partition, payload);
     const bytes = MESSAGE_BYTES + message.block.frameSize(message.ordinal);
     this.#batchBytes += bytes;

@@ -198,17 +198,13 @@ test('workers keep what Kafka consumers lose', () => {
   ]);
 });
 
-test('a topic from before the upgrade loses nothing until kafkaCleanup is set', () => {
-  const { driver, write, read, clean, trim, queue } = start(
-    { 'cleanup.policy': 'compact,delete' },
-    {},
-    new EngineDriver({}, 3),
-  );
+test('a topic without kafkaCleanup loses nothing until it is set', () => {
+  const { driver, write, read, clean, trim, queue } = start({ 'cleanup.policy': 'compact,delete' });
+  driver.configure('t', { kafkaCleanup: false });
   write([['deleted', 0]]);
   trim(1);
   driver.wait(9);
   for (const value of [1, 2]) write([['a', value]]);
-  driver.cycle(() => driver.engine.planClusterVersion(4));
   clean();
   expect([read().length, queue.retainedMessages]).toEqual([2, 3]);
   driver.configure('t', { kafkaCleanup: true });

@@ -3,15 +3,15 @@
 
 import { encodeUtf8, hash128, HASH_WORDS } from '@queen-ts/base';
 import type { Access } from '@queen-ts/protocol';
-import { callerOfAccess, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { callerOfAccess } from '@queen-ts/protocol/internal';
 import { tableKey } from '../../tables/table-keys.ts';
 import type { State } from '../state.ts';
 
 const words = new Uint32Array(HASH_WORDS);
 
-/** A positive integer of 52 bits; 0 for the default tenant without grants, and below cluster version 3. */
+/** A positive integer of 52 bits; 0 for the default tenant without grants. */
 export function ownerOf(state: State, access: Access | undefined): number {
-  if (access === undefined || state.clusterVersion < SINCE_VERSION.resultOwners) return 0;
+  if (access === undefined) return 0;
   return keyedHash(state, encodeUtf8(callerOfAccess(access)!));
 }
 

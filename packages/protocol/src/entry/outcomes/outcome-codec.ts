@@ -54,11 +54,9 @@ export function writeOutcome(
   {
     command,
     isSameCommand,
-    clusterVersion = 1,
   }: {
     readonly command: Command;
     readonly isSameCommand: boolean;
-    readonly clusterVersion?: number;
   },
 ): boolean {
   // If an intermediate outcome were remembered, the next step would be mistaken for a repeat.
@@ -76,7 +74,7 @@ export function writeOutcome(
     case 'pop':
       if (!outcome.autoAck || outcome.claims.length === 0) return false;
       writer.u8(TAG.pop);
-      writePopOutcome(writer, outcome, clusterVersion);
+      writePopOutcome(writer, outcome);
       return true;
     case 'transaction':
       if (command.kind !== 'transaction') return false;

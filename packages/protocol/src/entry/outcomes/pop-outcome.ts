@@ -1,26 +1,19 @@
 // The outcome of a pop that commits on delivery, as it is remembered for a repeat. A leased pop needs none.
 //   u8 flags (1 conflation, 2 conflict, 4 jobs, 8 steps), varint claims, then for each claim:
-//   queue (in the compact form, empty for that of the claim before), partition, varint number, attempt, spans,
+//   queue (empty for that of the claim before), partition, varint number, attempt, spans,
 //   then for each span: varint entry, block start, block size, base offset, first, count
 //   With jobs or steps, then for each claim: the varint length of that list and its numbers, `jobs` as distances
 
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import type { PopCommand } from '../../commands/commands.ts';
 import type { BlockSpan, Claim, PopOutcome } from '../../commands/outcomes.ts';
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { ZERO_ID } from '../effects.ts';
 
 const FLAG = { CONFLATION: 1, CONFLICT: 2, JOBS: 4, STEPS: 8 } as const;
 
-/** Writes an outcome with claims. From cluster version 5 on, it omits the partitions' names, which may be erased. */
-export function writePopOutcome(
-  writer: ByteWriter,
-  outcome: PopOutcome,
-  clusterVersion: number,
-): void {
-  const hasJobs =
-    clusterVersion >= SINCE_VERSION.compactJobs &&
-    outcome.claims.some((it) => it.jobs !== undefined);
+/** Writes an outcome with claims. It omits the partitions' names, which may be erased. */
+export function writePopOutcome(writer: ByteWriter, outcome: PopOutcome): void {
+  const hasJobs = outcome.claims.some((it) => it.jobs !== undefined);
   const hasSteps = outcome.claims.some((it) => it.steps !== undefined);
   writer.u8(
     (outcome.conflation ? FLAG.CONFLATION : 0) |
@@ -28,12 +21,7 @@ export function writePopOutcome(
       (hasJobs ? FLAG.JOBS : 0) |
       (hasSteps ? FLAG.STEPS : 0),
   );
-  writeClaims(
-    writer,
-    outcome.claims,
-    clusterVersion >= SINCE_VERSION.batchEntries,
-    clusterVersion < SINCE_VERSION.erasableResults,
-  );
+  writeClaims(writer, outcome.claims, false);
   for (const { jobs = [] } of hasJobs ? outcome.claims : []) {
     writer.varint(jobs.length);
     for (const [i, offset] of jobs.entries()) writer.varint(offset - (jobs[i - 1] ?? 0));
@@ -55,17 +43,12 @@ function withJobs(reader: ByteReader, claim: Claim): Claim {
   return jobs.length === 0 ? claim : { ...claim, jobs };
 }
 
-/** Writes claims without hand-outs. The compact form needs cluster version 3. */
-export function writeClaims(
-  writer: ByteWriter,
-  claims: readonly Claim[],
-  isCompact: boolean,
-  hasNames = true,
-): void {
+/** Writes claims without hand-outs. */
+export function writeClaims(writer: ByteWriter, claims: readonly Claim[], hasNames: boolean): void {
   writer.varint(claims.length);
   let queue = '';
   for (const claim of claims) {
-    if (isCompact && claim.queue === queue) writer.varint(0);
+    if (claim.queue === queue) writer.varint(0);
     else writer.string(claim.queue);
     ({ queue } = claim);
     writer.string(hasNames ? claim.partition : '');
@@ -76,7 +59,7 @@ export function writeClaims(
   }
 }
 
-/** Reads claims in either form. */
+/** Reads claims. */
 export function readClaims(reader: ByteReader): Claim[] {
   const claims: Claim[] = [];
   let queue = '';

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Makes `dateUs` the date of the present log time. */
@@ -23,7 +22,6 @@ const SET_CLOCK: FeatureCommandTraits<SetClockCommand, RecordOf<typeof SET_CLOCK
   // Its date ages while it waits, and this priority is planned first.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.clockCorrections,
 };
 
 export const CLOCK = {

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 const COUNTS = field.struct({
@@ -51,7 +50,6 @@ const ERASE: FeatureCommandTraits<EraseCommand, RecordOf<typeof ERASE_OUTCOME>> 
   outcome: ERASE_OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.erasure,
   namedQueues: ({ queue }) => [queue],
   mayBeLong: true,
   nextStep: (command, { next }) => next && { ...command, from: next },

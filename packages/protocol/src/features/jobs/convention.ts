@@ -2,7 +2,6 @@
 
 import { utf8Size } from '@queen-ts/base';
 import type { Id128 } from '../../commands/ids.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 
 /** The KV namespace in which the records appear. */
 export const JOBS_NAMESPACE = 'queen-jobs';
@@ -28,7 +27,7 @@ export const JOB_LIMITS = {
   dependencies: 1000,
   dependenciesPerRequest: 20_000,
   keyBytes: 512,
-  /** A larger result or held payload needs cluster version 7, because older members keep it in memory. */
+  /** A larger result needs room on the disks, and travels as bytes. */
   resultBytes: 56 * 1024,
   heldBytes: 1024 * 1024,
   progressBytes: 1024,
@@ -54,7 +53,7 @@ export interface JobReport {
   readonly id?: string | undefined;
 }
 
-/** Whether a result needs cluster version 7, and room on the disks. */
+/** Whether a result needs room on the disks. */
 export function isLargeResult(json: JobReport['result']): boolean {
   return typeof json === 'object';
 }
@@ -73,12 +72,6 @@ export function bytesOfReports({ reports }: WithReports): number {
 /** The exact size of a result. */
 export function resultSize(json: JobReport['result'] = ''): number {
   return typeof json === 'string' ? utf8Size(json) : json.length;
-}
-
-/** The cluster version that the reports of an ack need. */
-export function versionOfReports(ack: WithReports): number {
-  if (ack.reports === undefined) return 1;
-  return SINCE_VERSION[hasLargeResult(ack) ? 'compactJobs' : 'jobs'];
 }
 
 /** Whether a job may have this id. */

@@ -1,18 +1,13 @@
 // Jobs: their commands, outcomes and effects (ADR 0099).
 
-import { SEALING } from '../../block/sealing.ts';
 import type { Sealing } from '../../block/sealing.ts';
 import type { Id128 } from '../../commands/ids.ts';
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { bytesRecord, storedRecord } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
-import { JOB_LIMITS, JOB_STATES, isLargeResult } from './convention.ts';
+import { JOB_STATES, isLargeResult } from './convention.ts';
 import type { JobReport, JobState } from './convention.ts';
-
-/** More than sealing adds to a payload. */
-const SEALING_BYTES_MAX = 256;
 
 /** A job to submit. */
 export interface JobItem {
@@ -74,22 +69,11 @@ const JOBS_OUTCOME = storedRecord('jobs', {
 
 export type JobsOutcome = RecordOf<typeof JOBS_OUTCOME>;
 
-function isLargeHeld({ payload, delayUs, dependsOn, sealing }: JobItem): boolean {
-  const plainBytes = payload.length - (sealing === SEALING.SEALED ? SEALING_BYTES_MAX : 0);
-  return plainBytes > JOB_LIMITS.heldBytes && delayUs + dependsOn.length > 0;
-}
-
 const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   kind: 'jobs',
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion({ items, step }) {
-    if (step !== undefined || items.some((it) => it.followUp)) return SINCE_VERSION.pipelines;
-    return items.some((it) => it.missingDependency !== undefined)
-      ? SINCE_VERSION.missingDependencies
-      : SINCE_VERSION[items.some(isLargeHeld) ? 'compactJobs' : 'jobs'];
-  },
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, 0),
@@ -111,8 +95,6 @@ const CHANGE: FeatureCommandTraits<ChangeJobCommand, RecordOf<typeof CHANGE_OUTC
   outcome: CHANGE_OUTCOME,
   priority: 'settle',
   growsDisk: ({ action, result }) => action === 'progress' || isLargeResult(result),
-  clusterVersion: ({ force, result }) =>
-    SINCE_VERSION[force === true || isLargeResult(result) ? 'compactJobs' : 'jobs'],
   // The planner checks the grant for the job's queue.
   namedQueues: () => [],
   payloadBytes: ({ result }) => result?.length ?? 0,
@@ -151,7 +133,6 @@ const REMOVE: FeatureCommandTraits<RemoveJobsCommand, RecordOf<typeof REMOVE_OUT
   priority: 'settle',
   growsDisk: false,
   mayBeLong: true,
-  clusterVersion: SINCE_VERSION.compactJobs,
   namedQueues: ({ queue }) => [queue],
   nextStep: (command, { next }) => next && { ...command, from: next },
 };
@@ -176,7 +157,6 @@ const RETRY: FeatureCommandTraits<RetryJobCommand, RecordOf<typeof RETRY_OUTCOME
   priority: 'store',
   growsDisk: true,
   mayBeLong: true,
-  clusterVersion: SINCE_VERSION.pipelines,
   // The planner checks the grant for the job's queue.
   namedQueues: () => [],
   nextStep: (command, previous) =>
@@ -193,7 +173,7 @@ const ROW = {
 export const JOBS = {
   commands: [SUBMIT, CHANGE, REMOVE, RETRY],
   effects: [
-    // Only at cluster version 6: a whole record.
+    // A whole record. Only logs of cluster version 6 have it.
     storedRecord('jobSet', ROW),
     storedRecord('jobSideSet', ROW),
     // A new record, what has changed in one, or its removal.

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 import type { KafkaAssignor, KafkaPattern } from './rows.ts';
 
@@ -193,10 +192,6 @@ const COMMAND: FeatureCommandTraits<KafkaGroupCommand, KafkaGroupOutcome> = {
   // Consumers free space, so they go on while pushes fill the `store` queue or a disk is full.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: ({ op }) =>
-    op === 'consumerHeartbeat' || op === 'matches'
-      ? SINCE_VERSION.kafkaConsumerProtocol
-      : SINCE_VERSION.kafka,
   // The planner reports a missing grant for each partition, as Kafka does.
   namedQueues: () => [],
   payloadBytes: payloadBytesOf,

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 import { KAFKA_GROUP_ERRORS } from '../kafka-groups/feature.ts';
 import type { KafkaCommit, KafkaMemberClaim } from '../kafka-groups/feature.ts';
@@ -78,7 +77,6 @@ const COMMAND: FeatureCommandTraits<KafkaTransactionCommand, KafkaTransactionOut
   // Open transactions must be able to end while batches fill the `store` queue.
   priority: 'settle',
   growsDisk: ({ op }) => op === 'commit',
-  clusterVersion: SINCE_VERSION.kafkaTransactions,
   // The planner checks the grants, because Kafka has an error for each kind of name.
   namedQueues: () => [],
   payloadBytes: (command) =>

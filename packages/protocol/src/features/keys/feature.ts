@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** What happens to a key. */
@@ -34,7 +33,6 @@ const CHANGE_KEY: FeatureCommandTraits<ChangeKeyCommand, RecordOf<typeof OUTCOME
   // An operator must be able to revoke a key whose pushes fill the `store` queue or the disk.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.clientTokens,
 };
 
 /** Times are dates in microseconds. */

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf, StoredRecord } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Limits of KV. Sizes are bytes of UTF-8. */
@@ -156,7 +155,7 @@ export function isKvWrite(op: KvOp): boolean {
 }
 
 // Grants apply to namespaces, which the planner checks.
-const SHARED = { clusterVersion: SINCE_VERSION.kv, namedQueues: (): string[] => [] };
+const SHARED = { namedQueues: (): string[] => [] };
 
 const KV_CALL: FeatureCommandTraits<KvCommand, KvOutcome> = {
   ...SHARED,

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** The KV namespace of permits. A permit's key is `<name>#<slot>`, and its token is the row's version. */
@@ -73,7 +72,6 @@ const LOCKS_CALL: FeatureCommandTraits<LocksCommand, RecordOf<typeof OUTCOME>> =
   // A renewal must not wait behind pushes, or be refused while a disk is full.
   priority: 'settle',
   growsDisk: ({ ops }) => ops.some(({ op }) => op === 'acquire'),
-  clusterVersion: SINCE_VERSION.locks,
   // Grants apply to lock names, which the planner checks.
   namedQueues: () => [],
 };

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Creates, moves or renews a hold. Without `afterIndex` it removes the hold. */
@@ -24,7 +23,6 @@ const SET_LOG_HOLD: FeatureCommandTraits<
   // Moving a hold frees space.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.logHolds,
 };
 
 export const LOG_HOLDS = {

@@ -5,7 +5,6 @@ import type { Rate, SetPauseCommand } from '../../messaging/flow-control/feature
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Lengths are in UTF-16 code units. */
@@ -134,7 +133,6 @@ const TRAITS = {
   // An operator must be able to stop consumers whose pops fill the `pop` queue.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.pools,
   // The planner checks the grants for the pool's queues.
   namedQueues: (): string[] => [],
 } as const;

@@ -1,5 +1,4 @@
 // Kafka producers: the command that stores their record batches, their ids, and the rows that make them idempotent.
-// Cluster version 3.
 
 import type { PushCommand } from '../../commands/commands.ts';
 import { ERRORS } from '../../errors.ts';
@@ -7,7 +6,6 @@ import type { ErrorCode } from '../../errors.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** An idempotent producer, and the sequence number of the first record of its batch. */
@@ -82,10 +80,6 @@ const PRODUCE: FeatureCommandTraits<ProduceCommand, RecordOf<typeof PRODUCED>> =
   outcome: PRODUCED,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: ({ batches }) =>
-    batches.some(({ producer }) => producer?.transactionalId !== undefined)
-      ? SINCE_VERSION.kafkaTransactions
-      : SINCE_VERSION.kafka,
   namedQueues: ({ batches }) => batches.map(({ push }) => push.queues[0]!),
   payloadBytes: ({ batches }) => batches.reduce((sum, { push }) => sum + sizeOf(push), 0),
 };
@@ -100,7 +94,6 @@ const INIT_PRODUCER: FeatureCommandTraits<InitProducerCommand, RecordOf<typeof I
   outcome: INITIALIZED,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: SINCE_VERSION.kafka,
   namedQueues: () => [],
 };
 

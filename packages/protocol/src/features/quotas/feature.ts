@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 const QUOTA = field.struct({
@@ -72,7 +71,6 @@ const SET_QUOTA: FeatureCommandTraits<SetQuotaCommand, RecordOf<typeof SET_QUOTA
   // An operator must be able to throttle a tenant whose pushes fill the `store` queue.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.tenants,
 };
 
 const FEATURE_QUOTA_SET = storedRecord('featureQuotaSet', {
@@ -91,7 +89,6 @@ const SET_FEATURE_QUOTA: FeatureCommandTraits<
   outcome: SET_FEATURE_QUOTA_OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.tenants,
 };
 
 /** Ends a deletion, from cluster version 3. `owner` is the number by which remembered results name the tenant. */
@@ -112,7 +109,6 @@ const DELETE_TENANT: FeatureCommandTraits<
   outcome: DELETE_TENANT_OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.tenants,
   mayBeLong: true,
   nextStep: (command, previous) =>
     previous.next === undefined ? undefined : { ...command, previous },

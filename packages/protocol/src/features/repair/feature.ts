@@ -4,7 +4,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** What a repair can do with a message. */
@@ -37,7 +36,6 @@ const REPAIR: FeatureCommandTraits<RepairCommand, RecordOf<typeof REPAIR_OUTCOME
   outcome: REPAIR_OUTCOME,
   priority: 'settle',
   growsDisk: ({ action }) => action === 'dlq',
-  clusterVersion: SINCE_VERSION.repair,
   namedQueues: ({ queue }) => [queue],
 };
 
@@ -76,7 +74,6 @@ const PURGE_QUEUE: FeatureCommandTraits<PurgeQueueCommand, RecordOf<typeof PURGE
   outcome: PURGE_OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.repair,
   namedQueues: ({ queue }) => [queue],
   mayBeLong: true,
   nextStep: (command, previous) =>
@@ -103,7 +100,6 @@ const RETRY_GROUP: FeatureCommandTraits<RetryGroupCommand, RecordOf<typeof RETRY
   outcome: RETRY_GROUP_OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.groupRetries,
   namedQueues: ({ queue }) => [queue],
   mayBeLong: true,
   nextStep: (command, previous) => previous.next && { ...command, previous },

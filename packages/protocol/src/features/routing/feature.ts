@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** The limits of routes. `routesMax` is for one tenant, and `bytesMax` for the filters of one route. */
@@ -83,7 +82,7 @@ const ROUTE_HEALTH = storedRecord(
     expired: field.uint,
   },
   {
-    /** Once set, it stays for the route. Cluster version 6. */
+    /** Once set, it stays for the route. */
     expiredIsUpperBound: field.boolean,
   },
 );
@@ -117,7 +116,7 @@ const DELETED_QUEUE_PUT = storedRecord('deletedQueuePut', {
 
 const DELETED_QUEUE_ROWS = storedRecord('deletedQueueRows', { rows: field.bytes });
 
-/** A partition of a reading queue has got a message that was sent directly to `queue`, or its copy. Cluster version 6. */
+/** A partition of a reading queue has got a message that was sent directly to `queue`, or its copy. */
 const DIRECTLY_SENT = storedRecord('directlySent', { partition: field.uint, queue: field.uint });
 
 const DIRECTLY_SENT_ROWS = storedRecord('directlySentRows', { rows: field.bytes });
@@ -140,7 +139,6 @@ const SET_FILTER: FeatureCommandTraits<SetFilterCommand, RecordOf<typeof SET_FIL
   outcome: SET_FILTER_OUTCOME,
   priority: 'store',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.routing,
   namedQueues: ({ queue }) => [queue],
 };
 

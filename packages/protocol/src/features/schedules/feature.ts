@@ -4,7 +4,6 @@ import type { Sealing } from '../../block/sealing.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** What to fire of the occurrences that an outage covered. The positions are stored. */
@@ -146,12 +145,6 @@ const SCHEDULE_COMMAND: FeatureCommandTraits<ScheduleCommand, RecordOf<typeof SC
   outcome: SCHEDULE_OUTCOME,
   // An operator must be able to stop a schedule while pushes fill the `store` queue.
   priority: 'settle',
-  clusterVersion(command) {
-    if (command.op !== 'put') return SINCE_VERSION.schedules;
-    const { submitsJob, skipIfUnfinished } = command.definition;
-    if (submitsJob) return SINCE_VERSION.pipelines;
-    return skipIfUnfinished ? SINCE_VERSION.scheduleSkips : SINCE_VERSION.schedules;
-  },
   growsDisk: ({ op }) => op === 'put' || op === 'run',
   // The planner checks the queue of a stored schedule.
   namedQueues: (command) => (command.op === 'put' ? [command.definition.queue] : []),

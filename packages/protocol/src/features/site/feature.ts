@@ -4,7 +4,6 @@ import { BrokerError } from '../../errors.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Raises or lifts the fence. */
@@ -29,7 +28,6 @@ const SET_FENCE: FeatureCommandTraits<SetFenceCommand, RecordOf<typeof SET_FENCE
   // It must get through however many writes are waiting.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.standby,
 };
 
 /** `index` is the last entry that mirrors get. */

@@ -72,15 +72,8 @@ export interface StreamCycleRequest {
   readonly opCount: number;
 }
 
-/**
- * Reads a cycle. Throws a BrokerError that names the field.
- * @param allowsLinks false ignores an item's `link`, and stores the payload that runners send beside it.
- */
-export function parseStreamCycle(
-  body: Uint8Array,
-  context: PushContext,
-  allowsLinks = false,
-): StreamCycleRequest {
+/** Reads a cycle. Throws a BrokerError that names the field. */
+export function parseStreamCycle(body: Uint8Array, context: PushContext): StreamCycleRequest {
   const sent = bodyObject(body, CYCLE);
   const partition = partitionOf(sent);
   const ops = listOf(sent, 'state_ops', STREAM_LIMITS.ops).map(readOp);
@@ -91,11 +84,7 @@ export function parseStreamCycle(
     configHash: optionalText(sent.get('config_hash'), 'config_hash', STREAM_LIMITS.nameBytes),
     stateVersion: countOf(sent, 'state_version'),
     ops: [...new Map(ops.map((op) => [op.key, op])).values()],
-    push: readPush(
-      listOf(sent, 'push_items', PUSH_ITEMS_MAX),
-      context,
-      allowsLinks ? partition : undefined,
-    ),
+    push: readPush(listOf(sent, 'push_items', PUSH_ITEMS_MAX), context, partition),
     ack: sent.has('ack') ? readAck(sent, partition, context) : undefined,
   };
   return { command, opCount: ops.length };
@@ -120,12 +109,12 @@ function readOp(source: JsonSource, position: number): StreamStateOp {
 
 /**
  * Spells the items as the body of a push, and parses that.
- * @param partition the default source of links; undefined ignores them.
+ * @param partition the default source of links.
  */
 function readPush(
   items: readonly JsonSource[],
   context: PushContext,
-  partition: number | undefined,
+  partition: number,
 ): PushCommand | undefined {
   if (items.length === 0) return undefined;
   const writer = new ByteWriter({ capacity: items[0]!.scanner.bytes.length });
@@ -137,10 +126,9 @@ function readPush(
     if (item === undefined) throw badRequest(`push_items[${position}] must be an object`);
     if (item.get('queue') === '') continue;
     writer.raw(encodeUtf8(positions.push(position) > 1 ? ',{' : '{'));
-    const link =
-      partition !== undefined && item.has('link')
-        ? readLinkSource(item.source('link'), `push_items[${position}].link`, partition)
-        : undefined;
+    const link = item.has('link')
+      ? readLinkSource(item.source('link'), `push_items[${position}].link`, partition)
+      : undefined;
     if (link !== undefined) links.push({ position: positions.length - 1, ...link });
     const members = Object.entries({
       queue: item.source('queue'),

@@ -1,12 +1,10 @@
 // Streams: the commands that register and delete a query and that commit one cycle of it, and their effects.
 
-import { utf8Size } from '@queen-ts/base';
 import type { AckCommand, PushCommand } from '../../commands/commands.ts';
 import type { Id128 } from '../../commands/ids.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Limits of streams. Sizes are bytes of UTF-8. */
@@ -101,7 +99,6 @@ const CLAIM: FeatureCommandTraits<ClaimStreamCommand, RecordOf<typeof CLAIMED>> 
   outcome: CLAIMED,
   priority: 'store',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.streamClaims,
   namedQueues: () => [],
 };
 
@@ -144,7 +141,6 @@ const REGISTER: FeatureCommandTraits<RegisterStreamCommand, RecordOf<typeof REGI
   priority: 'store',
   // A runner must be able to start on a full disk, and a reset frees space.
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.streams,
   namedQueues: ({ sourceQueue, sinkQueue }) => [sourceQueue, sinkQueue ?? sourceQueue],
 };
 
@@ -153,28 +149,15 @@ const DELETE: FeatureCommandTraits<DeleteStreamCommand, RecordOf<typeof DELETED>
   outcome: DELETED,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.streams,
   // A query is in the caller's scope when its source queue is.
   namedQueues: () => [],
 };
-
-/** Up to this size, a value with its key fits one checkpoint piece, which is all that cluster version 2 can store. */
-const VERSION_2_VALUE_BYTES_MAX = 952 * 1024;
-
-function isLargeValue({ value = '' }: StreamStateOp): boolean {
-  const bytesMax = VERSION_2_VALUE_BYTES_MAX;
-  return value.length * 3 > bytesMax && utf8Size(value) > bytesMax;
-}
 
 const CYCLE: FeatureCommandTraits<StreamCycleCommand, StreamCycleOutcome> = {
   kind: 'streamCycle',
   outcome: CYCLED,
   priority: 'store',
   growsDisk: ({ ops, push }) => push !== undefined || ops.some(({ value }) => value !== undefined),
-  clusterVersion: ({ ops, push }) => {
-    if (push?.links !== undefined) return SINCE_VERSION.links;
-    return ops.some(isLargeValue) ? SINCE_VERSION.largeRecords : SINCE_VERSION.streams;
-  },
   namedQueues: ({ push }) => push?.queues ?? [],
   payloadBytes: ({ ops, push }) =>
     ops.reduce((sum, op) => sum + op.key.length + (op.value?.length ?? 0), push?.body.length ?? 0),

@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Turns features on or off. A switch that is absent stays as it is. */
@@ -27,7 +26,6 @@ const SET_SWITCHES: FeatureCommandTraits<
   // An operator must be able to turn off a feature whose writes fill the `store` queue.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.switches,
 };
 
 export const SWITCHES = {

@@ -6,7 +6,6 @@ import type { Id128 } from '../../commands/ids.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Names one timer of a tenant. Neither string is empty or contains NUL. */
@@ -72,7 +71,6 @@ const TIMERS_COMMAND: FeatureCommandTraits<TimersCommand, TimersOutcome> = {
   kind: 'timers',
   outcome: TIMERS_OUTCOME,
   priority: 'store',
-  clusterVersion: SINCE_VERSION.timers,
   growsDisk: ({ operations }) => operations.some(({ op }) => op === 'schedule'),
   namedQueues: ({ operations }) => operations.map(({ queue }) => queue),
   payloadBytes: ({ operations }) =>
@@ -94,7 +92,6 @@ const FIRE_TIMER: FeatureCommandTraits<FireTimerCommand, RecordOf<typeof FIRE_OU
   kind: 'fireTimer',
   outcome: FIRE_OUTCOME,
   priority: 'store',
-  clusterVersion: SINCE_VERSION.earlyTimers,
   growsDisk: true,
   namedQueues: ({ queue }) => [queue],
 };

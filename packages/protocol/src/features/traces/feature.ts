@@ -4,7 +4,6 @@ import type { Id128 } from '../../commands/ids.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Limits of one event. Sizes are bytes of UTF-8. */
@@ -46,7 +45,6 @@ const TRACE: FeatureCommandTraits<TraceCommand, RecordOf<typeof TRACE_OUTCOME>> 
   outcome: TRACE_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: SINCE_VERSION.traces,
   // The planner resolves the partition in the caller's scope.
   namedQueues: () => [],
   payloadBytes: ({ event }) => event.data.length,

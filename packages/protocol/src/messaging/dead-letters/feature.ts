@@ -2,7 +2,6 @@
 
 import type { ReplayDeadLetterCommand } from '../../commands/admin-commands.ts';
 import type { Id128 } from '../../commands/ids.ts';
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../../features/feature.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
@@ -50,7 +49,6 @@ const REDRIVE: FeatureCommandTraits<RedriveCommand, RecordOf<typeof REDRIVE_OUTC
   outcome: REDRIVE_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: SINCE_VERSION.deadLetterBatches,
   namedQueues: ({ queue, replays }) => [queue, replays[0]?.queue ?? queue],
   payloadBytes: ({ replays }) => replays.reduce((sum, it) => sum + (it.payload?.length ?? 0), 0),
 };
@@ -60,7 +58,6 @@ const DISCARD: FeatureCommandTraits<DiscardCommand, RecordOf<typeof DISCARD_OUTC
   outcome: DISCARD_OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.deadLetterBatches,
   namedQueues: ({ queue }) => [queue],
 };
 

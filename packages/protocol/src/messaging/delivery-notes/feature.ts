@@ -1,5 +1,5 @@
 // Delivery notes: the last errors of ordered groups and the names of workers, which `explain` shows. They have
-// no command, because acks and pops write them. Cluster version 3.
+// no command, because acks and pops write them.
 
 import type { ProtocolFeature } from '../../features/feature.ts';
 import { field } from '../../records/field.ts';

@@ -1,7 +1,6 @@
 // Flow control: the pauses of queues and groups, and the limits of groups. Commands, their traits, and stored
 // records.
 
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../../features/feature.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
@@ -83,7 +82,6 @@ const TRAITS = {
   // An operator must be able to stop consumers whose pops fill the `pop` queue.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.flowControl,
   namedQueues: ({ queue }: { readonly queue: string }): readonly string[] => [queue],
 } as const;
 
@@ -112,7 +110,6 @@ const PAUSE_PARTITION: FeatureCommandTraits<
   ...TRAITS,
   kind: 'pausePartition',
   outcome: PAUSE_PARTITION_OUTCOME,
-  clusterVersion: SINCE_VERSION.partitionPauses,
 };
 
 /** The commands and effects of flow control. */

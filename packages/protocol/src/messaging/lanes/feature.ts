@@ -1,8 +1,7 @@
 // The commands that create and change topics and move the starts of their lanes, and the stored records of lanes.
-// Appends have an effect of their own (`entry/lane-appends.ts`). Cluster version 3.
+// Appends have an effect of their own (`entry/lane-appends.ts`).
 
 import type { Id128 } from '../../commands/ids.ts';
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../../features/feature.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
@@ -54,7 +53,6 @@ const TRIM_OUTCOME = storedRecord('trimLanes', {
 
 const TRAITS = {
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.kafka,
   namedQueues: ({ queue }: { readonly queue: string }): readonly string[] => [queue],
 } as const;
 

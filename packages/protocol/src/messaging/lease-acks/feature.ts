@@ -1,9 +1,8 @@
 // Acks by lease: one command completes all that some leases hold, apart from the exceptions that it names.
-// It writes the core's cursor effects. Cluster version 3.
+// It writes the core's cursor effects.
 
 import { ACK_STATUS } from '../../commands/commands.ts';
 import type { Id128, PartitionColumn } from '../../commands/ids.ts';
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../../features/feature.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
@@ -75,7 +74,6 @@ const ACK_LEASES: FeatureCommandTraits<AckLeasesCommand, AckLeasesOutcome> = {
   outcome: OUTCOME,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.leaseAcks,
   namedQueues: () => [],
   nextStep: (command, from) => (from.next === undefined ? undefined : { ...command, from }),
 };

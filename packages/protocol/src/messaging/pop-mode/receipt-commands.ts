@@ -27,7 +27,7 @@ export interface SettleCommand {
   readonly delaysMs: Float64Array;
   /** Error texts, or null where an item has none; undefined when none has any. */
   readonly errors: readonly (string | null)[] | undefined;
-  /** What the items say about their jobs; absent when none does. Needs cluster version 6. */
+  /** What the items say about their jobs; absent when none does. */
   readonly reports?: readonly (JobReport | null)[];
   /** `next` of the step before; absent at the first one, and never sent. */
   readonly from?: SettleProgress;

@@ -19,7 +19,6 @@ export function readSharedPop(
     readonly scope: PopScope;
     readonly group: string;
     readonly hashKey: HashKey;
-    readonly namesWorker: boolean;
   },
 ): Pick<PopCommand, 'shared'> {
   const invisible = query.text('invisibleMs');
@@ -32,8 +31,7 @@ export function readSharedPop(
   const { hashKey, scope, group } = pop;
   const shared: SharedPop = {
     ...(invisible !== undefined && { invisibleMs: readInteger(invisible)! }),
-    ...(worker !== undefined && { worker: workerHash(hashKey, worker) }),
-    ...(worker !== undefined && pop.namesWorker && { workerName: worker }),
+    ...(worker !== undefined && { worker: workerHash(hashKey, worker), workerName: worker }),
     // The same `attemptId` with another group or route identifies a different pop.
     ...(attempt !== undefined && {
       attemptId: nonZero(hashOf(hashKey, [ATTEMPT_DOMAIN, group, JSON.stringify(scope), attempt])),

@@ -44,9 +44,7 @@ export interface PopContext {
   /** Id of this node's key, empty without one; absent where nothing is encrypted. */
   readonly keyId?: Uint8Array;
   /** Ids of further keys that this node can open, if it has any. */
-  readonly readKeyIds?: () => readonly Uint8Array[] | undefined;
-  /** Whether the cluster version lets a pop carry the name of its worker. */
-  readonly namesWorkers?: () => boolean;
+  readonly readKeyIds?: readonly Uint8Array[] | undefined;
   /** Key of the cluster's hashes. */
   readonly hashKey: HashKey;
 }
@@ -142,12 +140,7 @@ function readPop(
     conflation,
     ...(autoAck && keyIdsOf(context)),
     ...(where !== undefined && { where: JSON.stringify(readWhereParameter(where)) }),
-    ...readSharedPop(query, {
-      scope,
-      group,
-      hashKey: context.hashKey,
-      namesWorker: context.namesWorkers?.() === true,
-    }),
+    ...readSharedPop(query, { scope, group, hashKey: context.hashKey }),
   };
   const boundedMs = Math.min(Math.max(1, timeoutMs), POP_TIMEOUT_MS_MAX);
   const acceptsFrames = readFrames(query, findings);
@@ -235,6 +228,6 @@ function sizesOf(
 function keyIdsOf(context: PopContext): Pick<PopCommand, 'keyId' | 'readKeyIds'> {
   const { keyId } = context;
   if (keyId === undefined) return {};
-  const readKeyIds = context.readKeyIds?.();
+  const readKeyIds = context.readKeyIds;
   return readKeyIds === undefined ? { keyId } : { keyId, readKeyIds };
 }

@@ -1,6 +1,5 @@
 // Positions: a transaction sets the next offset that a group reads from a partition.
 
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../../features/feature.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
@@ -29,7 +28,6 @@ const SET_POSITIONS: FeatureCommandTraits<PositionsCommand, RecordOf<typeof OUTC
   outcome: OUTCOME,
   priority: 'store',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.positions,
   namedQueues: ({ positions }) => positions.map(({ queue }) => queue),
 };
 

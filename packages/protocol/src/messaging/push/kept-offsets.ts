@@ -1,4 +1,4 @@
-// The partitions that have had a conditional append. Pushes write these records, so there is no command. Cluster version 6.
+// The partitions that have had a conditional append. Pushes write these records, so there is no command.
 
 import type { ProtocolFeature } from '../../features/feature.ts';
 import { field } from '../../records/field.ts';

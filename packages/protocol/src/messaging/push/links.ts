@@ -79,13 +79,11 @@ export function readLinkSource(
 /**
  * The push with the message of each link in place of its placeholder. Throws `bad_request` for too many headers.
  * @param found one for each link; undefined where there is no message.
- * @param namesFirstLink whether the cluster version allows the header `queen-first-link`.
  */
 export function withLinkedMessages(
   push: PushCommand,
   found: readonly (LinkedMessage | undefined)[],
   limits: HeaderLimits = HEADER_LIMITS_DEFAULT,
-  namesFirstLink = true,
 ): PushCommand {
   const itemColumns = push.itemColumns.slice();
   const clientIds = push.clientIds?.slice() ?? new Uint32Array(push.itemCount * ID_WORDS);
@@ -109,7 +107,7 @@ export function withLinkedMessages(
       {
         source: message.headers,
         own,
-        hasGeneratedId: namesFirstLink && message.transactionId === message.id,
+        hasGeneratedId: message.transactionId === message.id,
       },
       { queue, partition, offset },
       limits,
@@ -139,7 +137,6 @@ export function withLinkedMessages(
     clientIds,
     ...(traceIds && { traceIds }),
     links,
-    hasHeaders: true,
   };
 }
 

@@ -157,7 +157,6 @@ function partOf(
     ...(push.priorities && {
       priorities: Uint8Array.from(positions, (it) => push.priorities![it]!),
     }),
-    ...(push.hasHeaders && { hasHeaders: true }),
   };
   return { command, positions };
 }

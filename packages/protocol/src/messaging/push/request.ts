@@ -219,7 +219,7 @@ export function pushCommandOf(
     ...(traceIds !== undefined && { traceIds: traceIds.slice(0, count * ID_WORDS) }),
   };
   if (headers === undefined || headers.isEmpty) return command;
-  return { ...command, body: headers.join(command.body, command.itemColumns), hasHeaders: true };
+  return { ...command, body: headers.join(command.body, command.itemColumns) };
 }
 
 /** Counting sort of the item positions by group; stable, so request order holds inside a group. */

@@ -1,7 +1,6 @@
 // Every queue option, declared once. Its type, validation, stored form and cluster version follow from its row, and so
 // do the OpenAPI document, the SDK, the command line, the console and the reference (`npm run openapi`, ADR 0098).
 
-import type { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { BACKOFF_VALUES_MAX, WAIT_MS_MAX } from '../../limits.ts';
 import { TOPIC_LIMITS } from '../lanes/topic.ts';
 import { PRESET_NAMES } from './presets.ts';
@@ -37,10 +36,10 @@ type OptionType =
   | { readonly type: 'queue' | 'word' | 'label' };
 
 type Presence =
-  /** Every queue has the option. Only cluster version 1 has such options. */
+  /** Every queue has the option. No new option may be of this kind. */
   | { readonly default: number | boolean | string; readonly since?: undefined }
-  /** A queue has the option only while it is on, and turning it on needs the cluster version of this entry. */
-  | { readonly since: keyof typeof SINCE_VERSION; readonly default?: undefined };
+  /** A queue has the option only while it is on, and turning it on needs this capability. Options with one `since` are stored together. */
+  | { readonly since: string; readonly default?: undefined };
 
 /** One row of {@link QUEUE_OPTIONS}. */
 export type QueueOptionDescriptor = OptionType &
@@ -258,7 +257,7 @@ export const QUEUE_OPTIONS = {
     since: 'presets',
     mayRemove: true,
     section: 'presets',
-    text: 'Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and `events` pauses the partition. `live` (cluster version 6) keeps messages for a day and expects no consumer. Options that you set win.',
+    text: 'Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and `events` pauses the partition. `live` keeps messages for a day and expects no consumer. Options that you set win.',
   },
   pauseOnFailure: {
     type: 'boolean',

@@ -1,7 +1,8 @@
 // The options of one queue (wire contract §6.1): their type and defaults, which follow from the table of options,
 // and how a change applies to them.
 
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
+import { versionOfCapability } from '../../features/cluster-version/capabilities.ts';
+import { CLUSTER_VERSION_MIN } from '../../features/cluster-version/feature.ts';
 import { QUEUE_OPTIONS } from './option-table.ts';
 import type { QueueOptionDescriptor } from './option-table.ts';
 import { PRESETS } from './presets.ts';
@@ -58,9 +59,8 @@ export function newestOptionsOf(options: QueueOptionsPatch): QueueOptionDescript
 
 /** The cluster version that the options, or a change of them, need. */
 export function clusterVersionOfOptions(options: QueueOptionsPatch): number {
-  if (options.preset === 'live') return SINCE_VERSION.livePreset;
   const since = newestOptionsOf(options);
-  return since === undefined ? 1 : SINCE_VERSION[since];
+  return since === undefined ? CLUSTER_VERSION_MIN : versionOfCapability(since);
 }
 
 /** The defaults of a configured queue that has this preset. */

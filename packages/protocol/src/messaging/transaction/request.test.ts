@@ -15,7 +15,7 @@ const LEASE_B = '01a00000-0000-7000-8000-00000000000b';
 const TRACE = '0123e4d5-6789-4abc-8def-0123456789ab';
 const PARTITION = partitionIdText(4);
 
-function parse(body: unknown, findings?: Findings, clusterVersion = Infinity) {
+function parse(body: unknown, findings?: Findings) {
   let minted = 0;
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   return parseTransaction(
@@ -28,7 +28,6 @@ function parse(body: unknown, findings?: Findings, clusterVersion = Infinity) {
       },
       producerSub: null,
       tenant: 't',
-      hasClusterVersion: (version) => version <= clusterVersion,
     },
     findings,
   );
@@ -161,7 +160,7 @@ describe('the lease of an ack in a transaction', () => {
     ['an ack of another lease', [ack({ leaseId: LEASE_B }), ack()], [LEASE_A], true],
     ['an ack with a receipt', [ack({ receipt: 'r' })], [LEASE_A], true],
     ['two leases for an ack without one', [ack()], [LEASE_A, LEASE_B], true],
-    ['one lease for an ack without one', [ack()], [LEASE_A, '', LEASE_A], false],
+    ['one lease for an ack without one', [ack()], [LEASE_A, '', LEASE_A], true],
     [
       'the leases of the acks',
       [LEASE_A, LEASE_B].map((leaseId) => ack({ leaseId })),
@@ -169,13 +168,17 @@ describe('the lease of an ack in a transaction', () => {
       false,
     ],
     ['a malformed lease of an ack', [ack({ leaseId: 'x' })], ['x'], false],
-  ])('is reported if version 5 ignores it: %s', (_, operations, requiredLeases, isReported) => {
-    const findings = new Findings();
-    const parsed = parse({ operations, requiredLeases }, findings, 5);
-    expect(parsed).not.toHaveProperty('command.requiredLeases');
-    const warning = { kind: 'ignored_value', message: expect.stringContaining(LEASE_A) };
-    expect(findings.warnings).toEqual(isReported ? [warning] : undefined);
-  });
+  ])(
+    'is a fence of its own unless an ack names it: %s',
+    (_, operations, requiredLeases, isFence) => {
+      const findings = new Findings();
+      const { command } = parse({ operations, requiredLeases }, findings);
+      expect([command.requiredLeases !== undefined, findings.warnings]).toEqual([
+        isFence,
+        undefined,
+      ]);
+    },
+  );
 
   test('matches nothing when the only one named is no lease id', () => {
     expect(leases(request({ operations: [ack()], requiredLeases: ['x'] }))).toEqual(['malformed']);

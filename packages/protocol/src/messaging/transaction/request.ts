@@ -14,12 +14,10 @@ import { BrokerError, ERRORS } from '../../errors.ts';
 import type { Kinded } from '../../features/feature.ts';
 import { REPORT_WITHOUT_JOB } from '../../features/jobs/report.ts';
 import { InputError } from '../../input/input-error.ts';
-import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { nameBudgetError } from '../../input/names.ts';
 import { refuse, refuseMalformed } from '../../input/refusal.ts';
 import { FieldNames, SentObject } from '../../input/sent-object.ts';
 import { allSteps, ITEMS_PER_STEP } from '../../input/steps.ts';
-import { ignoredValue, quoted } from '../../input/warning.ts';
 import type { Findings } from '../../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../../json/characters.ts';
 import { MemberSpans } from '../../json/member-spans.ts';
@@ -36,7 +34,7 @@ import { PushItems } from '../push/push-items.ts';
 import { pushCommandOf, refuseBesideCondition, refuseSub } from '../push/request.ts';
 import type { Rider, TransactionContext } from '../transaction/rider.ts';
 import { RIDERS } from '../transaction/riders.ts';
-import { inferLeases, infersLease, leaseIdOf, unnamedLeases } from './transaction-leases.ts';
+import { inferLeases, leaseIdOf, unnamedLeases } from './transaction-leases.ts';
 import type { SentReceipts } from './transaction-receipts.ts';
 
 const FIELD = { OPERATIONS: 0, REQUIRED_LEASES: 1 } as const;
@@ -188,8 +186,7 @@ class TransactionParser {
     const leases = required.filter((lease) => !isReceipt(lease));
     const requiredReceipts = required.filter(isReceipt);
     const hasReceipts = requiredReceipts.length > 0 || receipts.some((it) => it !== undefined);
-    const receiptCount = receipts.reduce((sum, it) => sum + (it?.size ?? 0), 0);
-    const requiredLeases = leases.length > 0 && this.#fences(acks, leases, receiptCount);
+    const requiredLeases = leases.length > 0 && this.#fences(acks, leases);
     // Which acks have a receipt among the required ones is not known yet.
     if (!hasReceipts) inferLeases(acks, leases);
     this.#push.placeOf = (position) => `pushed message ${position}`;
@@ -220,22 +217,12 @@ class TransactionParser {
   }
 
   /** The required leases that the leader must check besides those that the acks name. */
-  #fences(
-    acks: readonly AckCommand[],
-    leases: readonly string[],
-    receiptCount: number,
-  ): Id128[] | undefined {
+  #fences(acks: readonly AckCommand[], leases: readonly string[]): Id128[] | undefined {
     const unnamed = unnamedLeases(acks, leases);
     if (unnamed.length === 0) return undefined;
     if (unnamed.length > ACK_ITEMS_MAX)
       throw bad(`requiredLeases may have at most ${ACK_ITEMS_MAX} leases: split the transaction`);
-    const version = SINCE_VERSION.requiredLeases;
-    if (this.#context.hasClusterVersion?.(version) !== false) return unnamed.map(leaseIdOf);
-    if (unnamed.length > 1 || !infersLease(acks, receiptCount)) {
-      const text = `requiredLeases has ${quoted(unnamed[0]!)}, which fences nothing below cluster version ${version}: finish the upgrade, or send it as the leaseId of an ack`;
-      this.#findings?.warn(ignoredValue(text));
-    }
-    return undefined;
+    return unnamed.map(leaseIdOf);
   }
 
   /** Checks the whole body and finds its members. */

@@ -22,8 +22,6 @@ export interface TransactionContext extends TimerSettings {
   readonly binary?: BinarySettings | undefined;
   /** For groups that a position registers. Default `all`. */
   readonly defaultSubscriptionMode?: 'all' | 'new';
-  /** Without it the cluster counts as being at the newest version. */
-  readonly hasClusterVersion?: (version: number) => boolean;
 }
 
 /** One top-level array of the transaction body, with command `C` and outcome `O`. */

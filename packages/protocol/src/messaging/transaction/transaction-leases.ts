@@ -34,15 +34,6 @@ export function unnamedLeases(acks: readonly AckCommand[], required: readonly st
   return [...new Set(required.map(normalised))].filter((lease) => !named.has(lease));
 }
 
-/**
- * Whether some ack would infer a single required lease.
- * @param receiptCount how many of the acks' items have a receipt of their own.
- */
-export function infersLease(acks: readonly AckCommand[], receiptCount: number): boolean {
-  if (acks.some(({ leaseKinds }) => leaseKinds.includes(ACK_LEASE.NAMED))) return false;
-  return acks.reduce((sum, { itemCount }) => sum + itemCount, 0) > receiptCount;
-}
-
 /** The id of a lease. A malformed one gives zeros, which match nothing. */
 export function leaseIdOf(lease: string): Id128 {
   return parseUuid(lease) ?? [0, 0, 0, 0];

@@ -53,7 +53,7 @@ async function ack(
     return jsonBytes(request.asksForCounts ? EMPTY_ACK_COUNTS : EMPTY_ACK_ANSWER);
   }
   const { receipts } = request;
-  const command = submittedAck(edge, exchange, request.command);
+  const command = submittedAck(exchange, request.command);
   if (receipts !== undefined)
     return settle(edge, { exchange, body }, { ...request, command, receipts });
   const outcome = await broker.submit(

@@ -1,16 +1,12 @@
-// What acks, extensions and pops may ask for from cluster version 3 on, through their routes.
+// What acks, extensions and pops may ask for, through their routes.
 
-import { dump, EngineDriver } from '@queen-ts/engine/testing';
-import { clusterVersionOf } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { engineEdge } from '../../testing/engine-edge.ts';
 
 const LATE = { 'Queen-Accept-Late': 'true' };
 
-async function popped(clusterVersion = 3) {
-  const { driver, app, get, edge, broker } = engineEdge({}, new EngineDriver({}, clusterVersion));
-  const view = edge.admin.view();
-  edge.admin.view = () => ({ ...view, clusterVersion });
+async function popped() {
+  const { driver, app, get } = engineEdge();
   driver.configure('q', { leaseTime: 1 });
   driver.push({ queue: 'q', id: 'm' });
   const { messages } = await get('/api/v1/pop/queue/q?consumerGroup=g&workerId=ada');
@@ -27,20 +23,15 @@ async function popped(clusterVersion = 3) {
     extend: (_, headers?) => post(`/lease/${leaseId}/extend`, {}, headers),
   };
   const explain = () => get('/api/v1/consumer-groups/g/queues/q/partitions/Default/explain');
-  return { driver, broker, routes, explain, get };
+  return { driver, routes, explain, get };
 }
 
-test.each(['ack', 'transaction', 'extend'])(
-  'a late %s needs the header and version 3',
-  async (route) => {
-    for (const version of [2, 3]) {
-      const { driver, routes } = await popped(version);
-      driver.wait(2);
-      expect(await routes[route]({})).toMatchObject({ success: false });
-      expect(await routes[route]({}, LATE)).toMatchObject({ success: version === 3 });
-    }
-  },
-);
+test.each(['ack', 'transaction', 'extend'])('a late %s needs the header', async (route) => {
+  const { driver, routes } = await popped();
+  driver.wait(2);
+  expect(await routes[route]({})).toMatchObject({ success: false });
+  expect(await routes[route]({}, LATE)).toMatchObject({ success: true });
+});
 
 test.each([
   ['ack', 60_000, 'backoff'],
@@ -69,12 +60,4 @@ test('explain names the worker, and a dead letter shows its stack apart', async 
   await routes.ack({ status: 'dlq', error: 'boom\n--- stack ---\nat handler' });
   const { messages } = await get('/api/v1/dlq?queue=q');
   expect(messages).toMatchObject([{ errorMessage: 'boom', errorStack: 'at handler' }]);
-});
-
-test('no command has a new field at version 2', async () => {
-  const { routes, broker, explain, driver } = await popped(2);
-  expect(dump(driver.engine).join()).not.toContain('note ');
-  expect(await routes.ack({ status: 'retry', delayMs: 5 }, LATE)).toMatchObject({ success: true });
-  expect(broker.commands.map(clusterVersionOf)).toEqual([1]);
-  expect(await explain()).toMatchObject({ reason: 'ready' });
 });

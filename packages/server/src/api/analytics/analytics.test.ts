@@ -11,8 +11,8 @@ import { OVER_TIME } from '../../testing/isolation-cases.ts';
 import { testEdge } from '../../testing/test-edge.ts';
 import { ROUTES } from '../index.ts';
 
-async function start({ holds = {}, seriesMax = 1000 } = {}) {
-  const cluster = await TestMembers.start(holds);
+async function start({ seriesMax = 1000 } = {}) {
+  const cluster = await TestMembers.start();
   const { edge: plain, lines } = testEdge();
   const nodeOf = (member) => {
     const edge = createEdge({
@@ -209,18 +209,12 @@ test('a member whose disk was replaced is shown as refused @slow', async () => {
   expect(members.filter((it) => it.identityRefused).map((it) => it.nodeId)).toEqual([follower.id]);
 });
 
-test('a member that is down or at cluster version 1 is named, and the rest is shown', async () => {
-  const { cluster, leader, follower, other, pass } = await start({ holds: { 3: 1 } });
-  const [asked, down] = [leader, follower, other].filter(({ id }) => id !== 3);
+test('a member that is down is named, and the rest is shown', async () => {
+  const { cluster, leader: asked, other: down, pass } = await start();
   await asked.push('orders', 1);
   await pass(6);
   const { members, nodesMissing } = await asked.get('/status/members');
-  expect(nodesMissing).toEqual([3]);
-  expect(members[2]).toMatchObject({
-    reachable: true,
-    memory: null,
-    error: expect.stringContaining('version 1'),
-  });
+  expect(nodesMissing).toEqual([]);
   expect(members[down.id - 1]).toMatchObject({
     error: null,
     lagEntries: 0,
@@ -230,7 +224,7 @@ test('a member that is down or at cluster version 1 is named, and the rest is sh
   expect(Math.abs(clockSkewMs)).toBeLessThanOrEqual(roundTripMs / 2 + 1);
 
   cluster.isolate(down.member);
-  const partial = { complete: false, nodesMissing: [down.id, 3] };
+  const partial = { complete: false, nodesMissing: [down.id] };
   const after = await asked.get('/status/members');
   expect(after).toMatchObject(partial);
   expect(after.members[down.id - 1]).toMatchObject({ state: 'unreachable', version: null });

@@ -14,9 +14,7 @@ export const RANGE = {
 };
 
 /** Members whose history is not included. */
-export const NodesMissing = z
-  .array(Count)
-  .describe('Members that did not respond in time, or run at cluster version 1.');
+export const NodesMissing = z.array(Count).describe('Members that did not respond in time.');
 
 /** The age of the oldest unprocessed message over the samples of a bucket. */
 export const LAG = { avgLagMs: Count.nullable(), maxLagMs: Count.nullable() };

@@ -144,7 +144,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { name: 'backup', removed: true },
       },
     },
-    errors: [...WRITE_ERRORS, 'cluster_version', 'forbidden'],
+    errors: [...WRITE_ERRORS, 'forbidden'],
     handler: (edge) => (exchange) => {
       refuseTenants(exchange);
       return removeHold(edge, exchange);

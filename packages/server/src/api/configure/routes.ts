@@ -56,7 +56,6 @@ const ROUTES: readonly RouteRecord[] = [
     errors: [
       ...WRITE_ERRORS,
       ...NEW_QUEUE_ERRORS,
-      'cluster_version',
       ...ROUTE_ERRORS,
       'source_not_found',
       'bad_source',
@@ -115,7 +114,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { configured: true },
       },
     },
-    errors: [...WRITE_ERRORS, ...NEW_QUEUE_ERRORS, 'cluster_version'],
+    errors: [...WRITE_ERRORS, ...NEW_QUEUE_ERRORS],
     handler: (edge) => bodyHandler(edge, (exchange, body) => setKafkaConfigs(edge, exchange, body)),
   },
 ];

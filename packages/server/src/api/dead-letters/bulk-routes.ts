@@ -97,7 +97,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { moved: 100, duplicates: 0, next: '140-258' },
       },
     },
-    errors: [...STORE_ERRORS, ...KEY_ERRORS, 'cluster_version', 'state_full'],
+    errors: [...STORE_ERRORS, ...KEY_ERRORS, 'state_full'],
     handler: (edge) => bodyHandler(edge, (exchange, body) => redriveStep(edge, exchange, body)),
   },
   {
@@ -117,7 +117,7 @@ const ROUTES: readonly RouteRecord[] = [
     responses: {
       200: { description: 'One step.', schema: PurgeStep, example: { deleted: 12, next: null } },
     },
-    errors: [...WRITE_ERRORS, 'cluster_version'],
+    errors: [...WRITE_ERRORS],
     handler: (edge) => bodyHandler(edge, (exchange, body) => purgeStep(edge, exchange, body)),
   },
 ];

@@ -1,6 +1,5 @@
 // A replayed dead letter keeps the id that it was pushed with, on every way back and in every view.
 
-import { EngineDriver } from '@queen-ts/engine/testing';
 import { describe, expect, test } from 'vitest';
 import { CALLER_CONFIG } from '../../testing/callers.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
@@ -17,8 +16,8 @@ const WAYS = {
   'to the failed group': () => ['/dead-letters/redrive', { queue: 'q', onlyFailedGroup: true }],
 };
 
-async function queueWith({ item = {}, options = {}, mode = 'ordered', version = 3 }) {
-  const edge = engineEdge(CALLER_CONFIG, new EngineDriver({}, version));
+async function queueWith({ item = {}, options = {}, mode = 'ordered' }) {
+  const edge = engineEdge(CALLER_CONFIG);
   const ask = async (method, path, body?) => (await edge.send(method, `/api/v1${path}`, body)).body;
   await ask('POST', '/configure', { queue: 'q', options });
   await ask('PUT', '/consumer-groups/g/queues/q/mode', { mode });
@@ -58,10 +57,4 @@ describe.each(Object.entries(WAYS))('a replay %s', (_way, callOf) => {
       }
     }
   });
-});
-
-test('below cluster version 3 the copy is stored as older members read it', async () => {
-  const { ask, pop, fail } = await queueWith({ version: 2 });
-  await ask('POST', `/dlq/${(await fail(await pop())).id}/replay`);
-  expect(await pop()).not.toHaveProperty('originalTransactionId');
 });

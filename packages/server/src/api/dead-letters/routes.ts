@@ -98,7 +98,7 @@ const REPLAY = {
       },
     },
   },
-  errors: [...STORE_ERRORS, ...KEY_ERRORS, 'cluster_version', 'state_full'],
+  errors: [...STORE_ERRORS, ...KEY_ERRORS, 'state_full'],
 } as const satisfies Partial<RouteRecord>;
 
 const ROUTES: readonly RouteRecord[] = [

@@ -10,7 +10,6 @@ import {
 } from '@queen-ts/engine/internal';
 import type { EntityPart } from '@queen-ts/engine/internal';
 import { BrokerError, isGranted, QueryError } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { queryOf, readState, submitCommand } from '../control.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
@@ -121,26 +120,16 @@ async function eraseIn(
 /** Asks every member to clear its files. Each call asks again, so a member that has restarted is not left out. */
 export async function clearDisks(edge: Edge, body: Uint8Array): Promise<Response> {
   const sent = readOptionalBody(ClearDisksBody, body);
-  const { closedIndex, clusterVersion, behind } = await readState(
+  const { closedIndex, behind } = await readState(
     edge,
     function* (view) {
       if (view.spend(1)) yield;
       const { state } = view;
       const holds = state.feature(LogHolds).mirrorsBehind(sent?.index ?? state.closedIndex);
-      return {
-        closedIndex: state.closedIndex,
-        clusterVersion: state.clusterVersion,
-        behind: holds,
-      };
+      return { closedIndex: state.closedIndex, behind: holds };
     },
     'leader',
   );
-  if (clusterVersion < SINCE_VERSION.erasure) {
-    throw new BrokerError(
-      'cluster_version',
-      `this request needs cluster version ${SINCE_VERSION.erasure}: upgrade every member`,
-    );
-  }
   const index = sent?.index ?? closedIndex;
   if (index > closedIndex) {
     throw new BrokerError(

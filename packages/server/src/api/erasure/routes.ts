@@ -88,7 +88,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { index: 4711, done: false, nodesPending: [1, 3], nodesMissing: [] },
       },
     },
-    errors: [...READ_ERRORS, 'bad_request', 'cluster_version'],
+    errors: [...READ_ERRORS, 'bad_request'],
     handler: (edge) => bodyHandler(edge, (_, body) => clearDisks(edge, body)),
   },
 ];

@@ -1,4 +1,4 @@
-// Limits and pauses in a cluster of three: leader changes, restarts, the cluster version, and tenants.
+// Limits and pauses in a cluster of three: leader changes, restarts, and tenants.
 
 import { TestMembers } from '@queen-ts/cluster/testing';
 import { expect, test } from 'vitest';
@@ -8,8 +8,8 @@ const G = '/consumer-groups/g/queues/q';
 const POP = '/pop/queue/q?consumerGroup=g&wait=false&batch=100&autoAck=true';
 const ITEMS = Array.from({ length: 20 }, (_, payload) => ({ queue: 'q', payload }));
 
-async function start(holds = {}, caller = {}) {
-  const cluster = await TestMembers.start(holds);
+async function start(caller = {}) {
+  const cluster = await TestMembers.start();
   const send = async (call, as = caller) => {
     const { status, text } = await memberSender(cluster, cluster.followers[0])(as, call);
     return { status, ...JSON.parse(text || '{"messages":[]}') };
@@ -37,22 +37,8 @@ test('a new leader and a restart of every member grant no further burst, and kee
   expect(cluster.failures).toEqual([]);
 });
 
-test('below cluster version 3, each change is refused with the version that it needs', async () => {
-  const { send } = await start({ 3: 2 });
-  for (const call of [
-    ['PUT', `${G}/limits`, { maxInFlight: 1 }],
-    ['POST', `${G}/pause`],
-    ['POST', `${G}/partitions/Default/repair`, { action: 'skip' }],
-    ['POST', '/resources/queues/q/purge'],
-  ]) {
-    const error = expect.stringContaining('version 3');
-    expect(await send(call)).toMatchObject({ status: 503, code: 'cluster_version', error });
-  }
-  expect((await send(['GET', POP])).messages).toHaveLength(20);
-});
-
 test('deleting a tenant removes its pauses and limits', async () => {
-  const { send } = await start({}, { tenant: 'acme' });
+  const { send } = await start({ tenant: 'acme' });
   await send(['PUT', `${G}/limits`, { partitionRate: { count: 1, perMs: 3_600_000 } }]);
   await send(['GET', POP]);
   await send(['POST', '/resources/queues/q/pause']);

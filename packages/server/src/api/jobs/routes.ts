@@ -52,7 +52,7 @@ const JOBS = { scope: 'tenant', section: 'Jobs' } as const;
 const READ = { ...JOBS, method: 'GET', role: 'read-only', openTo: 'clients' } as const;
 const WRITE = { ...JOBS, method: 'POST', role: 'read-write', takesIdempotencyKey: true } as const;
 
-const JOB_READ_ERRORS = [...READ_ERRORS, ...KEY_ERRORS, 'cluster_version'] as const;
+const JOB_READ_ERRORS = [...READ_ERRORS, ...KEY_ERRORS] as const;
 const JOB_STORE_ERRORS = [
   ...STORE_ERRORS,
   'payload_too_large',
@@ -185,7 +185,7 @@ const ROUTES: readonly RouteRecord[] = [
       },
       400: BAD_QUERY,
     },
-    errors: [...READ_ERRORS, 'cluster_version'],
+    errors: [...READ_ERRORS],
     handler: (edge) => (exchange) => countJobs(edge, exchange),
   },
   {
@@ -203,7 +203,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { jobs: [COMPLETED], missing: [] },
       },
     },
-    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'cluster_version', 'standby'],
+    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'standby'],
     handler: (edge) => (exchange) => showJobs(edge, exchange),
   },
   {

@@ -69,9 +69,7 @@ export const jobReport = {
   result: z
     .unknown()
     .optional()
-    .describe(
-      'The result of a job: any JSON value, as large as a message. Before cluster version 7, at most 56 KiB.',
-    ),
+    .describe('The result of a job: any JSON value, as large as a message.'),
   progress: z
     .unknown()
     .optional()

@@ -5,7 +5,7 @@ import { formatUuid } from '@queen-ts/base';
 import { RESULT_ROW_BYTES, withoutNewKey } from '@queen-ts/engine/internal';
 import { BrokerError, DEFAULT_TENANT, parseTenant } from '@queen-ts/protocol';
 import type { OutcomeFor } from '@queen-ts/protocol';
-import { Calendar, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { Calendar } from '@queen-ts/protocol/internal';
 import type { KeyChange, KeyTable } from '@queen-ts/protocol/internal';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
@@ -54,10 +54,6 @@ export async function checkKey(edge: Edge, { exchange, body }: Body): Promise<vo
   keysOf(edge);
   const result = withoutNewKey((await tableOf(edge)).keys, change);
   if (result?.kind === 'refused') throw new BrokerError(result.code, result.message);
-  if (!edge.hasClusterVersion(SINCE_VERSION.clientTokens)) {
-    const message = `keys need cluster version ${SINCE_VERSION.clientTokens}: upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
-    throw new BrokerError('cluster_version', message);
-  }
 }
 
 /** `PUT /api/cp/keys/:keyId/policy`. */

@@ -23,7 +23,7 @@ const OPERATOR = { role: 'admin', scope: 'cluster', section: 'Keys and client to
 const CHANGE = {
   ...OPERATOR,
   takesIdempotencyKey: true,
-  errors: [...WRITE_ERRORS, 'cluster_version', 'not_configured', 'key_unknown'],
+  errors: [...WRITE_ERRORS, 'not_configured', 'key_unknown'],
 } as const;
 
 const CHANGED = {

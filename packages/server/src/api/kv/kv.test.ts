@@ -3,7 +3,7 @@
 
 import { readKvRows } from '@queen-ts/engine/internal';
 import { EngineDriver } from '@queen-ts/engine/testing';
-import { BrokerError, clusterVersionOf, DEFAULT_TENANT, growsDisk } from '@queen-ts/protocol';
+import { BrokerError, DEFAULT_TENANT, growsDisk } from '@queen-ts/protocol';
 import type { Command } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { senderOf } from '../../testing/callers.ts';
@@ -165,7 +165,7 @@ it('refuses growth beyond the memory budget, and nothing else', async () => {
   expect((await kv({ ...get('a'), op: 'delete' }, put('b'))).status).toBe(200);
 });
 
-it('needs cluster version 2, and a disk with room only to store', async () => {
+it('needs a disk with room only to store', async () => {
   const { broker, kv, ask } = start();
   const commands: Command[] = [];
   const { onSubmit } = broker;
@@ -177,7 +177,6 @@ it('needs cluster version 2, and a disk with room only to store', async () => {
   await ask('POST', '/locks', [ACQUIRE]);
   await ask('POST', '/locks', [{ ...ACQUIRE, op: 'renew', token: 1 }]);
   expect(commands.map(growsDisk).map(Number)).toEqual([1, 1, 0, 0, 0, 0, 1, 0]);
-  expect(new Set(commands.map(clusterVersionOf))).toEqual(new Set([2]));
 });
 
 it('can be switched off, apart from browsing', async () => {

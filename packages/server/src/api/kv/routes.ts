@@ -23,7 +23,6 @@ import { setSwitchesHandler, showSwitchesHandler } from './switches.ts';
 /** What may refuse a call that stores a KV row. */
 export const KV_STORE_ERRORS: readonly ErrorCode[] = [
   ...WRITE_ERRORS,
-  'cluster_version',
   'kv_disabled',
   'feature_gated',
   'quota_exceeded',
@@ -37,7 +36,6 @@ const INPUT_ERRORS: readonly ErrorCode[] = ['kv_bad_request', 'payload_too_large
 const KV_READ_ERRORS: readonly ErrorCode[] = [
   ...BODY_READ_ERRORS,
   ...INPUT_ERRORS,
-  'cluster_version',
   'outcome_unknown',
   'rate_limited',
 ];
@@ -134,7 +132,6 @@ const ROUTES: readonly RouteRecord[] = [
       ...INPUT_ERRORS,
       'overloaded',
       'outcome_unknown',
-      'cluster_version',
       'kv_disabled',
       'rate_limited',
     ],
@@ -167,7 +164,7 @@ const ROUTES: readonly RouteRecord[] = [
     takesIdempotencyKey: true,
     body: { schema: KvDeleteBody, isRequired: false, examples: { 'if unchanged': { expect: 21 } } },
     responses: { 200: oneResult({ index: 0, op: 'delete', applied: true, ...ROW }) },
-    errors: [...WRITE_ERRORS, ...INPUT_ERRORS, 'cluster_version', 'kv_disabled'],
+    errors: [...WRITE_ERRORS, ...INPUT_ERRORS, 'kv_disabled'],
     handler: (edge) => pathHandler(edge, 'delete'),
   },
   {
@@ -227,7 +224,7 @@ const ROUTES: readonly RouteRecord[] = [
     summary: 'Switches KV and timers on or off in the whole cluster.',
     takesIdempotencyKey: true,
     body: { schema: SwitchesBody, isRequired: true, examples: { 'KV on': { kv: true } } },
-    errors: [...WRITE_ERRORS, 'cluster_version'],
+    errors: [...WRITE_ERRORS],
     handler: setSwitchesHandler,
   },
 ];

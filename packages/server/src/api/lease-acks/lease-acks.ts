@@ -45,7 +45,7 @@ async function ackLeases(
   const { broker, config, counters } = edge;
   counters.ackRequests += 1;
   const leases = parseLeaseAcks(body);
-  const isLate = acceptsLate(edge, exchange);
+  const isLate = acceptsLate(exchange);
   const command: AckLeasesCommand = { kind: 'ackLeases', leases, acceptsLate: isLate };
   const options = requestOptions(edge, { ...write, timeoutMs: config.statementTimeoutMs });
   const acking = broker.submit(command, options);

@@ -43,7 +43,7 @@ const ROUTES: readonly HotRouteRecord[] = [
     summary: 'Acknowledges whole leases, and optionally pops.',
     description:
       'Completes every message of each lease, apart from the exceptions. With `queue`, `namespace` ' +
-      'or `task` it then pops without waiting. An unknown field is refused. Needs cluster version 3.',
+      'or `task` it then pops without waiting. An unknown field is refused.',
     takesIdempotencyKey: true,
     acceptsLate: true,
     query: [
@@ -78,7 +78,7 @@ const ROUTES: readonly HotRouteRecord[] = [
         example: { leases: [{ leaseId: LEASE_ID, completed: 1, rejected: [] }] },
       },
     },
-    errors: [...WRITE_ERRORS, 'too_large', 'cluster_version'],
+    errors: [...WRITE_ERRORS, 'too_large'],
     countsOwnResponse: true,
     handler: leaseAcksHandler,
   },

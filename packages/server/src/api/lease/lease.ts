@@ -32,7 +32,7 @@ async function extend(edge: Edge, exchange: Exchange, body: Uint8Array): Promise
   reportFindings(exchange, findings);
   if (leaseId.startsWith(RECEIPT_PREFIX)) return extendReceipt(edge, { exchange, body }, leaseId);
   const outcome = await edge.broker.submit(
-    acceptsLate(edge, exchange) ? { ...command, acceptsLate: true } : command,
+    acceptsLate(exchange) ? { ...command, acceptsLate: true } : command,
     requestOptions(edge, { exchange, body, timeoutMs: edge.config.statementTimeoutMs }),
   );
   if (outcome.kind === 'refused') return refusalResponse(outcome, edge.counters);

@@ -23,7 +23,6 @@ const FOR_MIRRORS = {
     ...READ_ERRORS,
     'internal_only',
     'standby',
-    'cluster_version',
     'overloaded',
     'outcome_unknown',
     'not_supported',
@@ -114,7 +113,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: { description: 'The cluster is fenced.', schema: LinkStatus, example: FENCED },
       400: BAD_QUERY,
     },
-    errors: [...WRITE_ERRORS, 'link_conflict', 'cluster_version', 'forbidden'],
+    errors: [...WRITE_ERRORS, 'link_conflict', 'forbidden'],
     handler: withoutTenant(raiseFence),
   },
   {
@@ -129,7 +128,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: { description: 'The cluster takes writes.', schema: LinkStatus, example: PRIMARY },
       400: BAD_QUERY,
     },
-    errors: [...WRITE_ERRORS, 'link_conflict', 'cluster_version', 'forbidden'],
+    errors: [...WRITE_ERRORS, 'link_conflict', 'forbidden'],
     handler: withoutTenant(liftFence),
   },
   {
@@ -175,7 +174,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { clusterId: QUEUE_ID, dataVersion: 6, fenced: true, handedOver: true },
       },
     },
-    errors: [...WRITE_ERRORS, 'internal_only', 'link_conflict', 'cluster_version'],
+    errors: [...WRITE_ERRORS, 'internal_only', 'link_conflict'],
     handler: fenceHandler,
   },
   {

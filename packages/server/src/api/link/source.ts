@@ -3,7 +3,6 @@
 import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
 import { isHandedOver } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Edge } from '../../edge.ts';
 import { requestHeader } from '../../http/exchange.ts';
@@ -111,10 +110,6 @@ function admit(edge: Edge, exchange: Exchange): string {
       'not_supported',
       'this broker keeps its data in memory: no standby can follow it',
     );
-  if (!edge.hasClusterVersion(SINCE_VERSION.standby)) {
-    const message = `a standby needs cluster version ${SINCE_VERSION.standby}: upgrade every member of the source, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
-    throw new BrokerError('cluster_version', message);
-  }
   const hold = holdOf(exchange);
   if (hold?.startsWith(LINK_HOLD_PREFIX) === true) return hold;
   throw new BrokerError('bad_request', `Queen-Log-Hold must begin with ${LINK_HOLD_PREFIX}`);

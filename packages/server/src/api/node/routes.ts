@@ -1,8 +1,10 @@
 // Routes of one node: health, metrics and the API documentation.
 
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
+import { capabilitiesAt } from '@queen-ts/protocol/internal';
+import type { z } from 'zod';
 import { json } from '../../http/response/responses.ts';
 import type { Feature, RouteRecord } from '../route.ts';
-import { capabilitiesAt } from './capabilities.ts';
 import { documentHandler, pageHandler } from './docs.ts';
 import { health, healthWhileLoading, live, writable } from './health.ts';
 import { prometheus, summary } from './metrics.ts';
@@ -104,13 +106,17 @@ const ROUTES: readonly RouteRecord[] = [
     summary: 'Lists the features that the cluster version allows.',
     description: 'A broker up to 0.4.0 has no list, and responds with 401, 403 or 404.',
     responses: {
-      200: { description: 'The list.', schema: Capabilities, example: capabilitiesAt(2) },
+      200: {
+        description: 'The list.',
+        schema: Capabilities,
+        example: capabilitiesOf(CLUSTER_VERSION_MAX),
+      },
     },
     errors: [],
     handler:
       ({ admin }) =>
       () =>
-        json(capabilitiesAt(admin.view().clusterVersion)),
+        json(capabilitiesOf(admin.view().clusterVersion)),
   },
   {
     method: 'GET',
@@ -200,3 +206,7 @@ const ROUTES: readonly RouteRecord[] = [
 ];
 
 export const NODE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+
+function capabilitiesOf(clusterVersion: number): z.infer<typeof Capabilities> {
+  return { clusterVersion, capabilities: capabilitiesAt(clusterVersion) };
+}

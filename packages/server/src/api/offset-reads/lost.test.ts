@@ -58,9 +58,7 @@ test('the feed reports lost messages as removed', async () => {
 test('a link does not copy a lost message', async () => {
   const from = { queue: 'q', partition: 'Default', offset: 0, transactionId: LOST_ID };
   const operations = [{ type: 'link', queue: 'out', from }];
-  const { edge, driver, send } = salvaged();
-  const view = { ...edge.admin.view(), clusterVersion: driver.engine.clusterVersion };
-  edge.admin.view = () => view;
+  const { send } = salvaged();
   const { body } = await send('POST', '/api/v1/transaction', { operations });
   expect(body).toMatchObject({ success: false, reason: 'source_gone' });
 });

@@ -57,7 +57,6 @@ test('only tenant routes list the tenant header, and they list the errors that a
   for (const { responses } of listing) {
     expect(responses[400].description).toContain('`bad_request`');
     expect(responses[403].description).toContain('`forbidden`');
-    expect(responses[503].description).toContain('`cluster_version`');
   }
 });
 

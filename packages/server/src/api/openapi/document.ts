@@ -60,7 +60,7 @@ const BEARER = {
 const ACCESS_ERRORS: readonly ErrorCode[] = ['unauthorized', 'forbidden', 'jwks_unavailable'];
 
 /** A malformed tenant header, and a cluster whose version has no tenants yet. */
-const TENANT_ERRORS: readonly ErrorCode[] = ['bad_request', 'cluster_version'];
+const TENANT_ERRORS: readonly ErrorCode[] = ['bad_request'];
 
 const TENANT_HEADER: ParameterObject = {
   name: 'x-queen-tenant',
@@ -243,7 +243,7 @@ const LATE_HEADER: ParameterObject = {
   required: false,
   description:
     'With `true`, a lease that has expired still counts, as long as its partition has not been delivered ' +
-    'again and nothing else has replaced the lease. Ignored below cluster version 3.',
+    'again and nothing else has replaced the lease.',
   schema: { type: 'boolean' },
 };
 

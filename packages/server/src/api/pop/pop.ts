@@ -8,7 +8,6 @@ import {
   renderPopRefusal,
 } from '@queen-ts/protocol';
 import type { PopCommand, PopContext, PopPath } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { HotEdge } from '../../edge.ts';
 import { jsonBytes, text } from '../../http/response/responses.ts';
 import { refusalResponse } from '../../http/response/error-response.ts';
@@ -61,8 +60,7 @@ export function popContextOf(edge: HotEdge): PopContext {
     defaultTimeoutMs: edge.config.popTimeoutMs,
     defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
     keyId: edge.encryption.keyIdBytes,
-    readKeyIds: () => edge.encryption.readKeyIdsForPop(),
-    namesWorkers: () => edge.hasClusterVersion(SINCE_VERSION.deliveryNotes),
+    readKeyIds: edge.encryption.readKeyIdsForPop,
     hashKey: edge.broker.hashKey,
   };
 }

@@ -5,7 +5,6 @@ import { dump, EngineDriver, pushCommand, restoredFrom } from '@queen-ts/engine/
 import { DEFAULT_TENANT, PUSH_STATUS } from '@queen-ts/protocol';
 import { prebuildPush } from '@queen-ts/protocol/internal';
 import { describe, expect, test } from 'vitest';
-import { memberSender } from '../../testing/callers.ts';
 import { dueWorkNode } from '../../testing/due-work.ts';
 
 const itemsOf = (items) => items.map((it) => ({ queue: 'q', partition: 'a', payload: 1, ...it }));
@@ -226,17 +225,6 @@ test.each([
 });
 
 describe('in a cluster', () => {
-  test.each([
-    ['/push', { items: itemsOf([at(0)]) }],
-    ['/transaction', { operations: [{ type: 'push', items: itemsOf([at(0)]) }] }],
-  ])('%s is refused below cluster version 5', async (path, body) => {
-    const cluster = await TestMembers.start({ 2: 4 });
-    for (const member of [cluster.leader, ...cluster.followers]) {
-      const { status, text } = await memberSender(cluster, member)({}, ['POST', path, body]);
-      expect([status, JSON.parse(text).code]).toEqual([503, 'cluster_version']);
-    }
-  });
-
   // A message between members takes 200 µs, so these cut before, during and after the replication.
   test.each([0, 300, 500, 700])(
     'of three writers exactly one wins when the leader is lost after %i µs',
@@ -300,9 +288,10 @@ test('a condition keeps the partitions that its queue had at cluster version 5, 
   };
   for (const queue of ['q', 'other']) {
     driver.configure(queue, { maxWaitTimeSeconds: 1 });
-    create(queue, 'old');
+    // Version 5 left no mark, so its conditional append equals a plain one.
+    driver.push({ queue, partition: 'old' });
   }
-  driver.cycle(() => driver.engine.planClusterVersion(6));
+  driver.cycle(() => driver.engine.planClusterVersion(7));
   driver.push({ queue: 'q', partition: 'plain' });
   create('q', 'new');
   const layers = [[{ kind: 'queue', name: '*', partition: 'eve', ops: ['produce'] }]];

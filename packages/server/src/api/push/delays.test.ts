@@ -264,10 +264,4 @@ describe('in a cluster', () => {
     expect(await push({ queue: 's\0', ...LATER })).toMatchObject(refusal);
     for (const queue of ['s', 's\0']) expect((await push({ queue })).text).toContain('"queued"');
   });
-
-  test('below cluster version 3 a delay is refused', async () => {
-    const cluster = await TestMembers.start({ 2: 2 });
-    const { status, text } = await memberSender(cluster, cluster.leader)({}, PUSH);
-    expect([status, JSON.parse(text).code]).toEqual([503, 'cluster_version']);
-  });
 });

@@ -1,7 +1,7 @@
 // Message headers through the HTTP API, from the push to every place that shows a message.
 
 import { EngineDriver } from '@queen-ts/engine/testing';
-import { clusterVersionOf, PUSH_PART } from '@queen-ts/protocol';
+import { PUSH_PART } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { CALLER_CONFIG } from '../../testing/callers.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
@@ -54,22 +54,14 @@ describe.each([false, true])('on a queue with encryptionEnabled %s', (encryption
   });
 });
 
-test('a push in several parts keeps them, and needs cluster version 2 only with headers', async () => {
-  const { send, get, broker: fake } = broker();
-  const versions: number[] = [];
-  const { onSubmit } = fake;
-  fake.onSubmit = (command, options) => {
-    versions.push(clusterVersionOf(command));
-    return onSubmit(command, options);
-  };
+test('a push in several parts keeps them', async () => {
+  const { send, get } = broker();
   const last = PUSH_PART.GROUPS_MAX;
   const items = Array.from({ length: last + 1 }, (_, n) => {
     return { queue: 'q', partition: `p${n}`, payload: n, headers: { n: `${n}` } };
   });
   await send('POST', '/push', { items });
-  await send('POST', '/push', { items: [ITEMS[3]] });
-  await send('POST', '/transaction', { operations: [{ type: 'push', ...ITEMS[4] }] });
-  expect(versions).toEqual([2, 2, 1, 2]);
+
   const { messages } = await get(`/pop/queue/q/partition/p${last}`);
   expect(shown(messages)).toEqual([[last, { n: `${last}` }]]);
 });

@@ -68,7 +68,6 @@ const PUSH: HotRouteRecord = {
   errors: [
     ...STORE_ERRORS,
     'maintenance',
-    'cluster_version',
     'timer_horizon_exceeded',
     'payload_too_large',
     'timers_disabled',

@@ -68,10 +68,3 @@ test('a deletion through a follower reaches the ephemeral queues of every member
   expect(JSON.parse((await send({}, DELETE)).text)).toMatchObject({ queuesDeleted: 1 });
   for (const at of senders) expect(await heldAt(at)).toBe(0);
 });
-
-test('neither write is accepted below cluster version 2', async () => {
-  const [send] = sendersOf(await TestMembers.start({ 3: 1 }));
-  for (const call of [setQuota({ maxQueues: 1 }), DELETE]) {
-    expect(JSON.parse((await send({}, call)).text).code).toBe('cluster_version');
-  }
-});

@@ -54,7 +54,7 @@ const SET_QUOTA: RouteRecord = {
       example: { success: true, ...QUOTA_EXAMPLE },
     },
   },
-  errors: [...WRITE_ERRORS, 'cluster_version'],
+  errors: [...WRITE_ERRORS],
   handler: setQuotaHandler,
 };
 
@@ -122,7 +122,7 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
     },
-    errors: [...WRITE_ERRORS, 'cluster_version', 'ephemeral_forward_failed'],
+    errors: [...WRITE_ERRORS, 'ephemeral_forward_failed'],
     handler: (edge) => (exchange) => deleteTenant(edge, exchange),
   },
 ];

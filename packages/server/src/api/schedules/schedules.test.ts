@@ -344,12 +344,6 @@ describe('in a cluster', () => {
     const times = messages.map((it) => Date.parse(it.transactionId.slice(11)));
     expect(times).toEqual(times.map((_, i) => firstMs + i * 1000));
   });
-
-  test('below cluster version 3 a schedule is refused', async () => {
-    const cluster = await TestMembers.start({ 2: 2 });
-    const { status, text } = await memberSender(cluster, cluster.leader)({}, EVERY_SECOND);
-    expect([status, JSON.parse(text).code]).toEqual([503, 'cluster_version']);
-  });
 });
 
 test.each(['ordered', 'pop'])(

@@ -90,7 +90,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { success: false, ...QUERY, name: 'totals', error: 'config_hash mismatch' },
       },
     },
-    errors: [...WRITE_ERRORS, 'cluster_version', 'state_full'],
+    errors: [...WRITE_ERRORS, 'state_full'],
     handler: registerHandler,
   },
   {
@@ -120,7 +120,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { success: true, deleted: true },
       },
     },
-    errors: [...WRITE_ERRORS, 'cluster_version'],
+    errors: [...WRITE_ERRORS],
     handler: (edge) => (exchange) => deleteQuery(edge, exchange),
   },
   {
@@ -219,7 +219,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { success: false, error: 'query not found', reason: 'not_found' },
       },
     },
-    errors: [...STORE_ERRORS, 'cluster_version', 'maintenance', 'payload_too_large', 'state_full'],
+    errors: [...STORE_ERRORS, 'maintenance', 'payload_too_large', 'state_full'],
     handler: cycleHandler,
   },
 ];

@@ -12,7 +12,7 @@ import {
   partitionIdText,
   streamCycleBody,
 } from '@queen-ts/protocol';
-import { parseStreamClaim, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { parseStreamClaim } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
 import type { Reservation } from '../../http/budgets/byte-budget.ts';
@@ -115,11 +115,7 @@ export function claimHandler(edge: Edge): Handler {
   return bodyHandler(edge, async (exchange, body) => {
     const { ids, ...claim } = parseStreamClaim(body);
     const command = { ...claim, leaseId: edge.ids.mint(1) };
-    const { leaseId, nowUs, partitions } = await submitCommand(
-      edge,
-      { exchange, body },
-      command,
-    ).catch(asMissingRoute);
+    const { leaseId, nowUs, partitions } = await submitCommand(edge, { exchange, body }, command);
     if (partitions === undefined) return json(NOT_FOUND, 404);
     const expiresAt = edge.broker.calendar.formatUs(nowUs + claim.leaseSeconds * 1_000_000);
     return json({
@@ -152,11 +148,7 @@ export function cycleHandler(edge: Edge): Handler {
     body: Uint8Array,
     reservation: Reservation,
   ): Promise<Response> => {
-    const request = parseStreamCycle(
-      body,
-      withProducer(context, exchange),
-      edge.hasClusterVersion(SINCE_VERSION.links),
-    );
+    const request = parseStreamCycle(body, withProducer(context, exchange));
     const pushCount = request.command.push?.itemCount ?? 0;
     await takeItemRoom(reservation, pushCount + request.opCount);
     const options = requestOptions(edge, { exchange, body, timeoutMs: config.statementTimeoutMs });
@@ -176,12 +168,6 @@ export function cycleHandler(edge: Edge): Handler {
   };
   const admission = { budget: edge.pushBudget, bytesMax: config.bodyBytesMax };
   return (exchange) => withBody(exchange, admission, handle);
-}
-
-/** Only after a 404 do runners close their windows without a claim, as they did before the upgrade. */
-function asMissingRoute(error: unknown): never {
-  const isTooOld = error instanceof BrokerError && error.code === 'cluster_version';
-  throw isTooOld ? new BrokerError('no_such_route', error.message) : error;
 }
 
 function dateMs({ broker }: Edge, logUs: number): number {

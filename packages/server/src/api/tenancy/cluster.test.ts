@@ -129,26 +129,3 @@ test('ephemeral messages keep their tenant when they move to another owner', asy
     }
   }
 });
-
-test('tenants and grants wait for cluster version 2, on every member', async () => {
-  const cluster = await TestMembers.start({ 3: 1 });
-  const calls = [push('q'), ['GET', '/pop/queue/q?wait=false'] as const];
-  for (const member of cluster.members.values()) {
-    const send = memberSender(cluster, member);
-    const refused = [
-      await send(A, ephemeralPush(1)),
-      await send(A, ['GET', '/ephemeral/pop?queue=e']),
-    ];
-    for (const call of calls)
-      refused.push(await send(A, call), await send({ queues: ['q'] }, call));
-    for (const { status, text } of refused) {
-      expect([status, JSON.parse(text).code]).toEqual([503, 'cluster_version']);
-    }
-    expect(member.broker.status().queues).toBe(0);
-    expect((await send({}, ephemeralPush(1))).status).toBe(201);
-  }
-  await cluster.restart(3);
-  const send = memberSender(cluster, cluster.followers[0]);
-  expect((await send(A, push('q'))).status).toBe(201);
-  expect((await send(A, ephemeralPush(1))).status).toBe(201);
-});

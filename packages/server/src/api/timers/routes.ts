@@ -211,13 +211,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { ok: true, status: 'fired', ...ADDRESS, txn: MESSAGE.txn },
       },
     },
-    errors: [
-      ...STORE_ERRORS,
-      'timers_bad_request',
-      'timers_disabled',
-      'maintenance',
-      'cluster_version',
-    ],
+    errors: [...STORE_ERRORS, 'timers_bad_request', 'timers_disabled', 'maintenance'],
     handler: (edge) => bodyHandler(edge, (exchange, body) => fireTimer(edge, exchange, body)),
   },
 ];

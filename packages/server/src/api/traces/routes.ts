@@ -70,14 +70,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { success: false, error: 'Partition not found' },
       },
     },
-    errors: [
-      ...WRITE_ERRORS,
-      'cluster_version',
-      'feature_gated',
-      'payload_too_large',
-      'state_full',
-      'storage_full',
-    ],
+    errors: [...WRITE_ERRORS, 'feature_gated', 'payload_too_large', 'state_full', 'storage_full'],
     handler: recordHandler,
   },
   {

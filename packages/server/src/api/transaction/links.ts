@@ -10,7 +10,6 @@ import {
   callerOfAccess,
   openPayload,
   queueOfItems,
-  SINCE_VERSION,
   StoredMessages,
   withLinkedMessages,
 } from '@queen-ts/protocol/internal';
@@ -80,8 +79,7 @@ export async function submitWithLinks(
       return found;
     };
     const found = await paced(edge.clock, open());
-    const namesFirstLink = edge.hasClusterVersion(SINCE_VERSION.returningLinks);
-    const filled = withLinkedMessages(command.push!, found, headerLimits, namesFirstLink);
+    const filled = withLinkedMessages(command.push!, found, headerLimits);
     const push = await read('node', (view) => withOriginals(view, filled, found));
     // What was encrypted stays so, whatever the options of its new queue.
     const queueOf = queueOfItems(push);

@@ -96,7 +96,6 @@ const TRANSACTION: HotRouteRecord = {
     'maintenance',
     'job_not_found',
     'reading_queue',
-    'cluster_version',
     'encryption_key_mismatch',
     'kv_disabled',
     'timers_disabled',

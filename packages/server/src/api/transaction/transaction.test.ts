@@ -80,9 +80,7 @@ describe('a lease in requiredLeases', () => {
 
   /** Partition 1 has the short lease, and partition 2 the long one. */
   function leased() {
-    const { driver, app, edge } = engineEdge();
-    const view = edge.admin.view();
-    edge.admin.view = () => ({ ...view, clusterVersion: driver.engine.clusterVersion });
+    const { driver, app } = engineEdge();
     const [short, long] = [1, 60].map((leaseSeconds) => {
       driver.push({ queue: 'in', partition: `p${leaseSeconds}`, id: 'm' });
       return formatUuid(driver.pop({ queue: 'in', leaseSeconds }).lease);

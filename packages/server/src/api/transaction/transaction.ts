@@ -22,11 +22,7 @@ import type {
   TransactionContext,
   TransactionRequest,
 } from '@queen-ts/protocol';
-import {
-  parseTransactionInSteps,
-  renderTransactionInSteps,
-  SINCE_VERSION,
-} from '@queen-ts/protocol/internal';
+import { parseTransactionInSteps, renderTransactionInSteps } from '@queen-ts/protocol/internal';
 import type { RequestOptions } from '@queen-ts/cluster';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge, HotEdge } from '../../edge.ts';
@@ -58,7 +54,6 @@ export function transactionHandler(edge: HotEdge): Handler {
     producerSub: null,
     tenant: DEFAULT_TENANT,
     defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
-    hasClusterVersion: edge.hasClusterVersion,
     binary: binarySettings(edge.config.bodyBytesMax),
     ...timerSettings(edge),
   };
@@ -95,7 +90,7 @@ async function commit(
   }
   const split = await splitReceipts(edge, request);
   if (split.kind === 'rolledBack') return jsonBytes(renderRolledBack(split));
-  const acks = split.command.acks.map((ack) => submittedAck(edge, exchange, ack));
+  const acks = split.command.acks.map((ack) => submittedAck(exchange, ack));
   const command = { ...split.command, acks };
   await takeItemRoom(reservation, request.echo.positions.length);
   const kv = command.riders?.find(({ kind }) => kind === 'kv') as CommandOf<'kv'> | undefined;
@@ -120,20 +115,11 @@ async function commit(
   return jsonBytes(await paced(edge.clock, renderTransactionInSteps(joined, request, calendar)));
 }
 
-async function submitLinking(
+function submitLinking(
   edge: HotEdge,
   command: TransactionCommand,
   options: RequestOptions,
 ): Promise<Outcome> {
-  if (!edge.hasClusterVersion(SINCE_VERSION.links)) {
-    const message = `a link needs cluster version ${SINCE_VERSION.links}: finish the upgrade, or push a copy`;
-    return {
-      kind: 'rolledBack',
-      transactionId: command.transactionId,
-      reason: 'cluster_version',
-      message,
-    };
-  }
   // A worker thread cannot read messages, so the core thread does this when it gets the command.
   return 'watched' in edge
     ? submitWithLinks(edge as Edge, command, options)

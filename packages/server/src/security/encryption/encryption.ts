@@ -17,7 +17,6 @@ import type {
 } from '@queen-ts/protocol';
 import type { ProduceCommand, PutScheduleCommand, JobsCommand } from '@queen-ts/protocol/internal';
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { EncryptionSettings } from '../../config/encryption-settings.ts';
 import { paced } from '../../system/paced.ts';
 import { KeyRing } from './key-ring.ts';
@@ -32,7 +31,6 @@ import type { Cipher } from './tenant-cipher.ts';
 
 interface EncryptionParts {
   readonly broker: Pick<Broker, 'encrypts' | 'submit'>;
-  readonly admin: { view(): { readonly clusterVersion: number } };
   readonly clock: Clock;
 }
 
@@ -65,14 +63,14 @@ export interface Replay {
 export class Encryption {
   /** Opens payloads for responses. */
   readonly opener: PayloadOpener;
+  /** The ids of the keys that only open, for a pop with `autoAck`. Undefined without such keys. */
+  readonly readKeyIdsForPop: readonly Uint8Array[] | undefined;
   readonly #cipher: Cipher | undefined;
   readonly #settings: EncryptionSettings;
   readonly #sealing: Sealing;
   readonly #broker: Pick<Broker, 'encrypts' | 'submit'>;
   readonly #clock: Clock;
-  readonly #admin: EncryptionParts['admin'];
   readonly #readers: readonly PayloadCipher[];
-  #readKeyIdsForPop: readonly Uint8Array[] | undefined;
 
   constructor(parts: EncryptionParts, settings: EncryptionSettings, keys?: Keys) {
     const { encryptionKey: key, storesPlaintextWithoutKey } = settings;
@@ -80,9 +78,10 @@ export class Encryption {
     this.#settings = settings;
     this.#broker = parts.broker;
     this.#clock = parts.clock;
-    this.#admin = parts.admin;
     this.#cipher = cipher;
     this.#readers = readers;
+    this.readKeyIdsForPop =
+      readers.length === 0 ? undefined : readers.map(({ keyIdBytes }) => keyIdBytes);
     this.opener = cipher ?? NO_OPENER;
     const keyless = storesPlaintextWithoutKey ? SEALING.WAIVED : SEALING.KEYLESS;
     this.#sealing = key === undefined ? keyless : SEALING.SEALED;
@@ -91,7 +90,7 @@ export class Encryption {
   /** The encryption of one tenant, which submits through that tenant's broker. */
   scopedTo(broker: Pick<Broker, 'encrypts' | 'submit'>, tenant: string): Encryption {
     const cipher = this.#cipher && tenantCipher(this.#cipher, tenant);
-    const parts = { broker, admin: this.#admin, clock: this.#clock };
+    const parts = { broker, clock: this.#clock };
     return new Encryption(parts, this.#settings, { cipher, readers: this.#readers });
   }
 
@@ -108,22 +107,6 @@ export class Encryption {
   /** The ids of the keys that only open, as text. */
   get readKeyIds(): readonly string[] {
     return this.#readers.map(({ keyId }) => keyId);
-  }
-
-  /**
-   * The same for a pop with `autoAck`. Undefined without such keys, and below cluster version 2, where
-   * the leader may not know the field: it then withholds only the messages of those keys.
-   */
-  readKeyIdsForPop(): readonly Uint8Array[] | undefined {
-    if (this.#readers.length === 0) return undefined;
-    // The cluster version never falls.
-    if (
-      this.#readKeyIdsForPop === undefined &&
-      this.#admin.view().clusterVersion >= SINCE_VERSION.readKeys
-    ) {
-      this.#readKeyIdsForPop = this.#readers.map(({ keyIdBytes }) => keyIdBytes);
-    }
-    return this.#readKeyIdsForPop;
   }
 
   /**

@@ -1,12 +1,9 @@
 // Key rotation over one engine, with a node for each step of the procedure.
 
-import { clusterVersionOf } from '@queen-ts/protocol';
-import type { Command } from '@queen-ts/protocol';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { readConfig } from '../../config/config.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
 import type { EngineEdge } from '../../testing/engine-edge.ts';
-import { Encryption } from './encryption.ts';
 
 const OLD = Buffer.alloc(32, 0xa1);
 const NEW = Buffer.alloc(32, 0xb2);
@@ -85,28 +82,16 @@ test('a dead letter of the old key is listed, and its replay is sealed with the 
   expect(await dataOf(after, `${POP}g`)).toEqual(['first']);
 });
 
-test('only an autoAck pop of a node with read keys needs cluster version 2', async () => {
+test('only an autoAck pop of a node with read keys names them', async () => {
   const plan = vi.spyOn(before.driver.engine, 'plan');
-  const versionOf = async (node: EngineEdge, query: string): Promise<number> => {
+  const keysOf = async (node: EngineEdge, query: string): Promise<unknown> => {
     plan.mockClear();
     await node.send('GET', `${POP}g${query}`);
-    return clusterVersionOf(plan.mock.calls[0]![0] as Command);
+    return plan.mock.calls[0]![0].readKeyIds;
   };
-  expect(await versionOf(before, '&autoAck=true')).toBe(1);
-  expect(await versionOf(switched, '')).toBe(1);
-  expect(await versionOf(switched, '&autoAck=true')).toBe(2);
-});
-
-test('read keys stay out of commands until the cluster version is 2', () => {
-  const view = { clusterVersion: 1 };
-  const encryption = new Encryption({ admin: { view: () => view } } as never, {
-    encryptionKey: NEW,
-    encryptionReadKeys: [OLD],
-    storesPlaintextWithoutKey: false,
-  });
-  expect(encryption.readKeyIdsForPop()).toBeUndefined();
-  view.clusterVersion = 2;
-  expect(encryption.readKeyIdsForPop()).toHaveLength(1);
+  expect(await keysOf(before, '&autoAck=true')).toBeUndefined();
+  expect(await keysOf(switched, '')).toBeUndefined();
+  expect(await keysOf(switched, '&autoAck=true')).toHaveLength(1);
 });
 
 test('the settings take a list, and no error shows a key', () => {

@@ -18,7 +18,7 @@ import { findUnusedAddress } from './shared-port.ts';
 import { WorkerLink } from './worker-link.ts';
 import type { LinkHost } from './worker-link.ts';
 
-/** How often the certificate and the cluster version are checked for changes. */
+/** How often the certificate and the node's role are checked for changes. */
 const REFRESH_MS = 250;
 
 /** How long a scrape waits for the counters of a busy worker. */
@@ -203,9 +203,7 @@ export class EdgeThreads {
     }
     if (this.#serving === undefined) return;
     const { edge, facts } = this.#serving;
-    const { clusterVersion, isFollower } = roleOf(edge);
-    if (clusterVersion !== facts.clusterVersion || isFollower !== facts.isFollower)
-      this.#publish(edge);
+    if (isFollower(edge) !== facts.isFollower) this.#publish(edge);
     else this.#refreshFacts();
   }
 
@@ -233,10 +231,10 @@ export class EdgeThreads {
 /** What the workers of this edge must know now. */
 export function factsOf(edge: Edge): ClusterFacts {
   const { hashKey, receiptKeys, calendar } = edge.broker;
-  return { hashKey, receiptKeys, clockSteps: calendar.steps, ...roleOf(edge) };
+  return { hashKey, receiptKeys, clockSteps: calendar.steps, isFollower: isFollower(edge) };
 }
 
-function roleOf({ admin }: Edge): Pick<ClusterFacts, 'clusterVersion' | 'isFollower'> {
-  const { clusterVersion, leaderId, nodeId } = admin.view();
-  return { clusterVersion, isFollower: leaderId !== nodeId };
+function isFollower({ admin }: Edge): boolean {
+  const { leaderId, nodeId } = admin.view();
+  return leaderId !== nodeId;
 }

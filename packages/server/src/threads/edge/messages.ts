@@ -31,7 +31,6 @@ export interface ClusterFacts {
   readonly hashKey: Uint32Array;
   readonly receiptKeys: readonly ReceiptKey[];
   readonly clockSteps: readonly ClockStep[];
-  readonly clusterVersion: number;
   /** Whether another member leads. It may be stale, which costs only time. */
   readonly isFollower: boolean;
 }

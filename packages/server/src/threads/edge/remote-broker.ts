@@ -15,13 +15,7 @@ import type {
   PushCommand,
   ReceiptKey,
 } from '@queen-ts/protocol';
-import {
-  Calendar,
-  prebuildPush,
-  SINCE_VERSION,
-  unpackPop,
-  withItemResults,
-} from '@queen-ts/protocol/internal';
+import { Calendar, prebuildPush, unpackPop, withItemResults } from '@queen-ts/protocol/internal';
 import type { HotBroker } from '../../edge.ts';
 import { SystemRng } from '../../system/system.ts';
 import type { Sender } from '../channel.ts';
@@ -78,9 +72,7 @@ export class RemoteBroker implements HotBroker {
   }
 
   submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
-    const mayPrebuild =
-      command.kind === 'push' && this.facts.clusterVersion >= SINCE_VERSION.prebuiltPushes;
-    return mayPrebuild ? this.#push(command, options) : this.#send(command, options);
+    return command.kind === 'push' ? this.#push(command, options) : this.#send(command, options);
   }
 
   async pop(command: PopCommand, options: PopOptions): Promise<Outcome> {

@@ -37,7 +37,6 @@ export function createWorkerEdge(parts: WorkerEdgeParts): HotEdge {
   return createHotEdge(
     { ...parts, clock: broker.clock, rng: new SystemRng() },
     {
-      admin: { view: () => broker.facts },
       newestKeys: { read: (deadlineUs) => broker.readReceiptKeys(deadlineUs) },
       keys: (from) => broker.readKeys(from),
       watches: broker.watches,

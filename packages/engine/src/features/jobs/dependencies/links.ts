@@ -8,7 +8,7 @@ import { firstKeys } from '../../../state/scans.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
-import { hasPipelines, loadData, storeData } from '../records/data.ts';
+import { loadData, storeData } from '../records/data.ts';
 import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
 import {
   JOB_FLAG,
@@ -50,7 +50,7 @@ export function withDependencies(
   const failed = list.find(([, other]) => hasFailed(jobs, other));
   if (failed === undefined) return { ...job, flags, blockers: link(context, job, list) };
   const error = plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
-  const blockers = hasPipelines(context.state) ? link(context, job, list) : 0;
+  const blockers = link(context, job, list);
   return { ...job, flags, blockers, state: 'failed', error };
 }
 
@@ -167,7 +167,7 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
     setSide(context, note.key);
   const waiter = jobs.get(lastNumber(edge));
   if (waiter === undefined || !(isOpenState(waiter.state) || hasFailedWithOther(waiter))) return;
-  if (ended === 'completed' || (ended !== undefined && hasPipelines(context.state)))
+  if (ended !== undefined)
     setSide(context, sideKey(tenant, SIDE.READER, serial, waiter.serial), NO_VALUE);
   const blockers = waiter.blockers - 1;
   if (!isOpenState(waiter.state)) storeJob(context, waiter, { ...waiter, blockers });

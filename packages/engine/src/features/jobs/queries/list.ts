@@ -6,14 +6,7 @@ import type { JobState } from '@queen-ts/protocol/internal';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';
-import {
-  JOB_PAGE_BYTES,
-  JOB_READ_UNITS,
-  jobLists,
-  jobsOfView,
-  requireJob,
-  viewOfJob,
-} from './read.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobLists, requireJob, viewOfJob } from './read.ts';
 import type { JobView } from './read.ts';
 import { Jobs } from '../records/state.ts';
 
@@ -82,7 +75,7 @@ export function* readJobPage(
   filter: JobFilter,
 ): Read<{ readonly jobs: JobView[]; readonly next?: number }> {
   const { queue, state, partition, parent, limit } = filter;
-  const jobs = jobsOfView(view);
+  const jobs = view.state.feature(Jobs);
   const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
   const byState = (yield* jobLists(view, queue)).flatMap((list) =>
     positions.map((it): Run => ({

@@ -2,12 +2,7 @@
 
 import { BlockReader, BrokerError, isGranted, splitContent } from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
-import {
-  JOB_STATES,
-  SINCE_VERSION,
-  jobTransactionId,
-  storedMessageAt,
-} from '@queen-ts/protocol/internal';
+import { JOB_STATES, jobTransactionId, storedMessageAt } from '@queen-ts/protocol/internal';
 import type { SealedPayload } from '@queen-ts/protocol/internal';
 import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
 import { BLOCK_READ_UNITS } from '../../../state/view.ts';
@@ -15,7 +10,7 @@ import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
 import { awaitedBy, dependenciesOf, firstDependentLink } from '../dependencies/links.ts';
-import { dataBytes, hasPipelines, loggedBytes, withLoadedData } from '../records/data.ts';
+import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
 import { heldMessage } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
@@ -109,18 +104,8 @@ function countChildren(view: EngineView, job: Job): Record<string, number> {
   return { total: list.length, ...counts, ...(leaseExpired > 0 && { leaseExpired }) };
 }
 
-/** Throws `cluster_version` until the broker keeps the records. */
-export function jobsOfView({ state }: EngineView): Jobs {
-  if (state.clusterVersion >= SINCE_VERSION.jobs) return state.feature(Jobs);
-  throw new BrokerError(
-    'cluster_version',
-    `jobs need cluster version ${SINCE_VERSION.jobs}: upgrade every member`,
-  );
-}
-
 /** Throws `job_not_found`. */
 export function requireJob(view: EngineView, id: string): Job {
-  jobsOfView(view);
   const job = visibleJob(view.scope, id);
   if (job !== undefined) return job;
   // A job that a standby or a former source lacks may exist at the other site.
@@ -143,7 +128,7 @@ export function* readJobsById(
   onlyEnded: boolean,
 ): Read<FoundJobs> {
   const { scope } = view;
-  const jobs = jobsOfView(view);
+  const jobs = view.state.feature(Jobs);
   const found: FoundJobs = { jobs: [], missing: [], open: [] };
   let bytes = 0;
   for (const id of ids) {
@@ -183,7 +168,7 @@ export function* readJob(
     letterRow === 0 || job.state !== 'failed' ? undefined : deadLetterId(state, letterRow);
   const message = withMessage ? messageOf(view, job) : undefined;
   if (message !== undefined) view.keep(message.payload.length + message.headers.length);
-  const mayKeepMessage = hasFlag(job, JOB_FLAG.DEPENDENT) && hasPipelines(state);
+  const mayKeepMessage = hasFlag(job, JOB_FLAG.DEPENDENT);
   return { ...viewOfJob(view, job), deadLetter, mayKeepMessage, message };
 }
 
@@ -223,7 +208,7 @@ function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefin
 /** The tallies that cover the caller's jobs, or those of one queue. */
 function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
   const { tenant, grants } = view.scope;
-  const all = jobsOfView(view).lists.tenants.get(tenant);
+  const all = view.state.feature(Jobs).lists.tenants.get(tenant);
   if (queue !== undefined) view.queueNamed(queue);
   if (queue !== undefined || grants === undefined) {
     const tally = queue === undefined ? all : all?.queues.get(queue);
@@ -250,7 +235,7 @@ export function* readJobCounts(
 
 /** The lists in `byState` that hold the caller's jobs, or those of one queue. */
 export function* jobLists(view: EngineView, queue: string | undefined): Read<number[]> {
-  const all = jobsOfView(view).lists.tenants.get(view.scope.tenant);
+  const all = view.state.feature(Jobs).lists.tenants.get(view.scope.tenant);
   return (yield* jobTallies(view, queue)).flatMap((it) =>
     it === all ? [all.list, ...all.merged.keys()] : it.list,
   );

@@ -7,7 +7,8 @@ import { awaitedBy, dependenciesOf } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
 import { JOB_FLAG, hasFlag, isPending, isResultLost } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobsOfView, requireJob } from './read.ts';
+import { Jobs } from '../records/state.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, requireJob } from './read.ts';
 
 /** The most results that a response without pages has. Those of release 0.5.0 were smaller. */
 const UNPAGED_BYTES_MAX = 64 * 1024 * 1024;
@@ -46,7 +47,7 @@ export function* readDependencies(
   // The submitter of a follow-up has not named the job before it.
   const named = isTolerant || isParent ? [] : dependenciesOf(view.state, owner);
   const list = (isParent ? awaitedBy(view.state, owner) : (named ?? [])).slice(from);
-  const get = (serial: number): Job | undefined => jobsOfView(view).get(serial);
+  const get = (serial: number): Job | undefined => view.state.feature(Jobs).get(serial);
   if (from === undefined) {
     view.charge(list.length * JOB_READ_UNITS);
     if (list.reduce((sum, [, it]) => sum + sizeOfData(get(it)?.result), 0) > UNPAGED_BYTES_MAX)

@@ -1,8 +1,7 @@
-// The data of a job: its progress, result and error, its held message and its list of dependencies. From cluster
-// version 7, all but short data stays in the log, and the row in memory has its address.
+// The data of a job: its progress, result and error, its held message and its list of dependencies.
+// All but short data stays in the log, and the row in memory has its address.
 
 import { ByteReader, ByteWriter, CodecError, cloneBytes } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { ADDRESS, DATA_FIELDS, SEALED } from './record.ts';
@@ -18,20 +17,10 @@ export interface DataAddress {
   readonly blockSize: number;
 }
 
-/** Whether rows keep addresses, and effects carry only what has changed. */
-export function hasCompactJobs({ clusterVersion }: State): boolean {
-  return clusterVersion >= SINCE_VERSION.compactJobs;
-}
-
-/** Whether jobs have steps, and those that fail with a dependency can be retried. */
-export function hasPipelines({ clusterVersion }: State): boolean {
-  return clusterVersion >= SINCE_VERSION.pipelines;
-}
-
 /** What a row keeps for `bytes`. The row must be written in the same entry. */
 export function storeData(context: PlanContext, serial: number, bytes: Uint8Array): Uint8Array {
   const { payload, state } = context;
-  if (bytes.length <= INLINE_BYTES_MAX || !hasCompactJobs(state)) return bytes;
+  if (bytes.length <= INLINE_BYTES_MAX) return bytes;
   const [recordStart, recordSize] = [payload.length, bytes.length];
   payload.raw(bytes);
   context.emit({ kind: 'jobData', serial, recordStart, recordSize });

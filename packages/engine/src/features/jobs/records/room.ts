@@ -9,9 +9,8 @@ import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { refuseFinishingOverQuota } from '../../quotas/enforce.ts';
 import { refuseKvGrowth } from '../../quotas/feature-limits.ts';
-import { queueHolder } from '../../quotas/holders.ts';
 import { Reserve } from '../../quotas/reserve.ts';
-import { hasCompactJobs, sizeOfData } from './data.ts';
+import { sizeOfData } from './data.ts';
 import { isOpenState, isResultLost } from './record.ts';
 import type { Job } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
@@ -20,11 +19,8 @@ import { SHORT_RESULT_BYTES } from './size.ts';
 /** With its stack, in UTF-16 code units. */
 const ERROR_LENGTH_MAX = 4096;
 
-/** Each fits into the room for a short result. */
-const NOT_KEPT = {
-  budget: "its result was not stored: the state's memory budget was full",
-  quota: "its result was not stored: the tenant's quota of bytes was full",
-};
+/** It fits into the room for a short result. */
+const NOT_KEPT = "its result was not stored: the tenant's quota of bytes was full";
 
 /** Refuses reports that no entry can take. */
 export function refuseResults(
@@ -45,19 +41,13 @@ export function refuseResults(
   return bytes === 0 ? undefined : refuseCost(context, { bytes, work: 0 });
 }
 
-/** Takes room for more data. In the log, only a quota limits that. In memory, it may use the reserve. */
+/** Takes room for more data. It goes to the log, so only a quota limits that. */
 function refuseMore(context: PlanContext, job: Job, bytes: number): Refused | undefined {
   if (bytes <= 0) return undefined;
   // A sweep has no caller.
   return context.within({ access: { tenant: job.tenant } }, () => {
-    const parts = () => [{ holder: queueHolder(context.scope, job.queue), bytes }];
-    const growth = { bytes, isFinishing: true, parts };
-    return (
-      refuseKvGrowth(context, { rows: 0, ...growth }) ??
-      (hasCompactJobs(context.state)
-        ? refuseFinishingOverQuota(context, bytes)
-        : context.quotas.refuseStateGrowth(context, growth))
-    );
+    const growth = { rows: 0, bytes, isFinishing: true };
+    return refuseKvGrowth(context, growth) ?? refuseFinishingOverQuota(context, bytes);
   });
 }
 
@@ -84,8 +74,7 @@ export function fitResult(
   const refusal = json === undefined ? undefined : refuseResult(context, job, json);
   if (refusal !== undefined) {
     state.feature(Reserve).lostResults += Number(!isResultLost(job));
-    const cause = NOT_KEPT[refusal.code === 'state_full' ? 'budget' : 'quota'];
-    return { result: undefined, error: plainError(cause) };
+    return { result: undefined, error: plainError(NOT_KEPT) };
   }
   const result = sealSecret(state, job, 'result', json);
   return { result, error: result === undefined && isResultLost(job) ? job.error : undefined };

@@ -3,7 +3,6 @@
 
 import { DEFAULT_TENANT, RECEIPT } from '@queen-ts/protocol';
 import type { AckCommand, Command, SettleCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { Routes } from '../../../state/routing/routes.ts';
 import type { RouteCipher } from '../../../state/routing/routes.ts';
 import type { State } from '../../../state/state.ts';
@@ -18,7 +17,7 @@ export function peerCipher(state: State): RouteCipher | undefined {
 
 /** False on a node without a key. */
 export function mustSealCommand(state: State, command: Command): boolean {
-  if (!hasCipher(state) || state.clusterVersion < SINCE_VERSION.jobs) return false;
+  if (!hasCipher(state)) return false;
   return isSecret(state, command.access?.tenant ?? DEFAULT_TENANT, command);
 }
 

@@ -6,9 +6,9 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { KvState } from '../../kv/state.ts';
-import { dataBytes, hasCompactJobs, hasPipelines, withStoredData } from './data.ts';
+import { dataBytes, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
-import { BEYOND, SIDE, numbersKey, serialKey, sideKey } from './keys.ts';
+import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -70,15 +70,13 @@ function deadlineOf(state: State, job: Job): number {
       ? job.updatedUs + REVIEW_US
       : Infinity;
   }
-  if (hasStaleLinks(state, job)) return job.updatedUs;
+  if (hasStaleLinks(job)) return job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
 }
 
-/** Whether a job has ended for good while it was waiting for others. A leader of cluster version 6 would take its deadline for its expiry. */
-export function hasStaleLinks(state: State, job: Job): boolean {
-  return (
-    job.blockers > 0 && !isOpenState(job.state) && !hasFailedWithOther(job) && hasCompactJobs(state)
-  );
+/** Whether a job has ended for good while it was waiting for others. */
+export function hasStaleLinks(job: Job): boolean {
+  return job.blockers > 0 && !isOpenState(job.state) && !hasFailedWithOther(job);
 }
 
 /** Replaces the current record `old` by `wanted`, or removes it. Returns the record as it is stored. */
@@ -100,10 +98,8 @@ export function storeJob<J extends Job | undefined>(
   chargeWork(state, JOB_WORK + (row?.length ?? 0) * WORK.BYTE);
   const change = { old, job, dueUs, row };
   jobs.planned = change;
-  if (hasCompactJobs(state)) {
-    if (old && row) context.noteCopy(row.length);
-    context.emit({ kind: 'jobChange', bytes: encodeChange(change, row) });
-  } else context.emit({ kind: 'jobSet', key: serialKey((old ?? job)!.serial), value: row, dueUs });
+  if (old && row) context.noteCopy(row.length);
+  context.emit({ kind: 'jobChange', bytes: encodeChange(change, row) });
   if (old !== undefined && jobs.side.count > 0) updateSideRows(context, old, job);
   return job as J;
 }
@@ -184,8 +180,7 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   // A job that opens again leaves its key to the one that has taken it meanwhile.
   if (isOpen && !isOpenState(old.state) && state.feature(Jobs).lists.keyHolders(job).length > 0)
     job.key = undefined;
-  if (!isOpen && hasMessageRow(job) && !(job.state === 'failed' && hasPipelines(state)))
-    job.places = [];
+  if (!isOpen && hasMessageRow(job) && job.state !== 'failed') job.places = [];
   if (job.step > 0 && job.state !== 'waiting')
     job.flags &= ~(JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING);
   if (job.step > 0 && job.state === 'completed') job.extra = undefined;

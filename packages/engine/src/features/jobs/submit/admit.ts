@@ -24,7 +24,7 @@ import { queueHolder } from '../../quotas/holders.ts';
 import { jobNotFound, plannedJob } from '../access.ts';
 import { plainJobRow } from '../../../legacy/job-adoption/index.ts';
 import { mayBeEnding } from '../catch-up.ts';
-import { INLINE_BYTES_MAX, hasCompactJobs } from '../records/data.ts';
+import { INLINE_BYTES_MAX } from '../records/data.ts';
 import { jobIdsOfPush, refuseRememberedId } from './message.ts';
 import { rowNamed } from '../places.ts';
 import type { Job } from '../records/record.ts';
@@ -315,7 +315,7 @@ class Admission {
 
   /** What data of this size takes in memory. It counts the rest for the log. */
   #inMemory(bytes: number): number {
-    const kept = hasCompactJobs(this.#context.state) ? Math.min(bytes, INLINE_BYTES_MAX) : bytes;
+    const kept = Math.min(bytes, INLINE_BYTES_MAX);
     this.#loggedBytes += bytes - kept;
     return kept;
   }

@@ -3,7 +3,6 @@
 import { SEALING, joinContent } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol/internal';
 import { jobTransactionId } from '@queen-ts/protocol/internal';
-import { storedPriority } from '../../../messaging/pools/priorities.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isHeldJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -51,7 +50,7 @@ export function followUp(
   if (job === undefined || payload === undefined) return { after: holders[0] };
   const content = joinContent({ headers: item.headers, payload });
   holdMessage(context, job, { content, producerSub, priority: item.priority });
-  const priority = storedPriority(context.state, item.priority);
+  const priority = item.priority ?? 0;
   const flags = (job.flags % 2 ** PRIORITY_SHIFT) | (priority << PRIORITY_SHIFT);
   if (flags === job.flags) return { merged: job };
   const deadlineUs = context.state.feature(Jobs).deadlineOf(job);

@@ -21,7 +21,6 @@ import {
 import type { Id128, PushCommand } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol/internal';
 import { jobIdIn, jobTransactionId } from '@queen-ts/protocol/internal';
-import { storedPriority } from '../../../messaging/pools/priorities.ts';
 import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { derivedId } from '../../../messaging/push/single-push.ts';
@@ -105,7 +104,6 @@ export function pushOfJobs(
     ...(messages.some((it) => it.priority) && {
       priorities: Uint8Array.from(messages, (it) => it.priority ?? 0),
     }),
-    hasHeaders: true,
     madeBy: 'engine',
   };
 }
@@ -161,11 +159,7 @@ export function holdMessage(
   { content, producerSub, priority }: HeldMessage,
 ): void {
   const writer = new ByteWriter({ capacity: content.length + 16 });
-  writer.string(
-    JSON.stringify(
-      storedPriority(context.state, priority) > 0 ? [producerSub, priority] : producerSub,
-    ),
-  );
+  writer.string(JSON.stringify((priority ?? 0) > 0 ? [producerSub, priority] : producerSub));
   writer.raw(content);
   setSide(
     context,

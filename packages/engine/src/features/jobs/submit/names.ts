@@ -6,7 +6,6 @@ import type { JobItem } from '@queen-ts/protocol/internal';
 import type { Scope } from '../../../state/tenancy/scope.ts';
 import { chargeWork } from '../../../state/work.ts';
 import { mayUseJob } from '../access.ts';
-import { hasCompactJobs } from '../records/data.ts';
 import { SIDE, hashOfNames, lastNumber, sideKey } from '../records/keys.ts';
 import { JOB_FLAG } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -53,7 +52,7 @@ export class Submitter {
 
   constructor(scope: Scope) {
     const { state, tenant, grants, narrowing } = scope;
-    const name = hasCompactJobs(state) ? (narrowing?.id ?? grants?.join('\n')) : undefined;
+    const name = narrowing?.id ?? grants?.join('\n');
     this.hash = name === undefined ? 0 : hashOfNames(state, tenant, 'submitter', name)[0];
     this.#scope = scope;
   }

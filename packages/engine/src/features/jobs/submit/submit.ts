@@ -4,12 +4,10 @@
 import { assert, idPlus } from '@queen-ts/base';
 import { PUSH_STATUS, SEALING, joinContent } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
-import { storedPriority } from '../../../messaging/pools/priorities.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { withDependencies } from '../dependencies/links.ts';
-import { hasPipelines } from '../records/data.ts';
 import { numbersKey } from '../records/keys.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
@@ -110,7 +108,7 @@ export class Submission {
       this.#submitter.flagIn(item.queue) |
       (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0) |
       (after === undefined ? 0 : JOB_FLAG.TOLERANT) |
-      (storedPriority(state, item.priority) << PRIORITY_SHIFT);
+      ((item.priority ?? 0) << PRIORITY_SHIFT);
     if (flags + this.#submitter.hash > 0) job = { ...job, flags, submitter: this.#submitter.hash };
     if (this.#parent) job = { ...job, parent: this.#parent.serial, parentStep: this.#parent.step };
     if (after !== undefined) job = withDependencies(context, job, [after.id]);
@@ -122,8 +120,7 @@ export class Submission {
         this.#missing.get(position),
       );
     context.quotas.chargeMessages(context, 1);
-    if (job.state === 'failed' && !hasPipelines(state)) this.#store(item, job, {});
-    else if (job.blockers + item.delayUs > 0 || job.state === 'failed') {
+    if (job.blockers + item.delayUs > 0 || job.state === 'failed') {
       const { producerSub } = this.#command;
       holdMessage(context, job, {
         content: joinContent(item),
