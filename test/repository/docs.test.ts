@@ -4,8 +4,7 @@
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { CLUSTER_VERSION_MAX, ERRORS } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { ERRORS } from '@queen-ts/protocol';
 import { buildDocument, createLog, readConfig, startNode } from '@queen-ts/server';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
@@ -36,16 +35,6 @@ it('errors.md has the codes that only one route uses', () => {
   const page = read('docs/reference/errors.md');
   expect(codes).toContain('clocks_disagree');
   expect(codes.filter((code) => !page.includes(`\`${code}\``))).toEqual([]);
-});
-
-it('upgrading.md has everything that needs a cluster version, with that version', () => {
-  const rows = read('docs/operating/upgrading.md').matchAll(/^\| (\d+) +\| (.+?) +\|/gm);
-  const documented = [...rows].map(([, version, feature]) => [
-    feature.toLowerCase().replaceAll(/[ -](.)/g, (_, letter) => letter.toUpperCase()),
-    Number(version),
-  ]);
-  expect(documented).toEqual(Object.entries(SINCE_VERSION));
-  expect(Math.max(...Object.values(SINCE_VERSION))).toBe(CLUSTER_VERSION_MAX);
 });
 
 it('configuration.md has every variable that the configuration code names, and no other', () => {

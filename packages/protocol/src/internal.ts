@@ -4,7 +4,6 @@ export { handedOver } from './features/site/feature.ts';
 export { commandKinds, priorityOf } from './commands/command-traits.ts';
 export type { Priority } from './features/feature.ts';
 export { capabilitiesAt } from './features/cluster-version/capabilities.ts';
-export { SINCE_VERSION } from './features/cluster-version/table.ts';
 export { copyMessage, copySizeMax } from './block/block-copy.ts';
 export { BlockLayout } from './block/block-layout.ts';
 export { unescape } from './json/strings.ts';

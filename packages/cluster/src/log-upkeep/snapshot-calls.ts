@@ -79,7 +79,7 @@ export function encodeSnapshotCall(call: SnapshotCall): Uint8Array {
     for (const number of numbers) writer.varint(number);
     writer.varint(membership.length);
     writer.raw(membership);
-    if (call.clusterVersion > 1) writer.varint(call.clusterVersion);
+    writer.varint(call.clusterVersion);
   }
   return writer.written();
 }

@@ -60,7 +60,7 @@ it.each([
   await receiver.stop();
 });
 
-it.each([1, 2])(
+it.each([7, 8])(
   'marks the directory with cluster version %i before it writes',
   async (clusterVersion) => {
     const time = new ManualTime();
@@ -71,8 +71,7 @@ it.each([1, 2])(
     const receiver = new SnapshotReceiver({ ...parts, isWanted: () => true });
     const offer = { kind: 'offer', transfer: 7, term: 1, incarnation: 5, position: POSITION };
     const bytes = encodeSnapshotCall({ ...offer, membership: new Uint8Array(0), clusterVersion });
-    // The first release refuses an offer with a version behind it.
-    expect([...bytes]).toEqual([1, 1, 7, 1, 5, 9, 1, 0, 0, ...(clusterVersion === 1 ? [] : [2])]);
+    expect([...bytes]).toEqual([1, 1, 7, 1, 5, 9, 1, 0, 0, clusterVersion]);
     const response = receiver.serve(FROM, bytes);
     await time.settle();
     expect(versions.beforeWrite).toHaveBeenCalledWith(clusterVersion);

@@ -3,7 +3,6 @@
 
 import { cloneBytes, CodecError } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { decodeMembership } from '@queen-ts/raft';
 import type {
   IncomingSnapshot,
@@ -156,8 +155,7 @@ export class SnapshotReceiver {
     // The new transfer replaces any earlier one. The segments that the earlier one has staged are kept.
     await this.#end();
     await versions.beforeWrite(offer.clusterVersion);
-    const mayKeep = offer.clusterVersion >= SINCE_VERSION.segments;
-    const incoming = await store.receive(mayKeep ? this.#parts.commitIndex?.() : undefined);
+    const incoming = await store.receive(this.#parts.commitIndex?.());
     // The call's bytes are borrowed, so the membership is copied.
     const kept = { ...offer, membership: cloneBytes(offer.membership) };
     const heardUs = clock.monotonicUs();
