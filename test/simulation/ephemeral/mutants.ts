@@ -21,8 +21,9 @@ const BUGS: readonly Mutant[] = [
     what: 'the receiver of ephemeral messages stores a repeated transfer again',
     install: () =>
       replaceMethod(Handover.prototype, 'adopt', (adopt) => {
-        return function (this: Handover, from, shipments) {
-          return adopt.call(this, from, shipments, undefined);
+        let sequence = 0;
+        return function (this: Handover, from, shipments, { epoch }) {
+          return adopt.call(this, from, shipments, { epoch, sequence: ++sequence });
         };
       }),
   },

@@ -41,6 +41,7 @@ export class Link {
     const { disk, world, clock } = node;
     const process = new Process(node, 0);
     process.log = new SimLogStore(disk, process, process.latch, world);
+    await process.log.openStore();
     const incoming = await process.snapshots.receive();
     for (const piece of backup.pieces) await incoming.accept(piece);
     const { position } = await incoming.finish();
