@@ -70,11 +70,9 @@ export class FaultyNetwork {
       });
     transport.request = (to, call, options) => {
       const send = (): Promise<Uint8Array> => request(to, call, options);
-      const version = transport.requestVersion(to);
-      const isEphemeral = call.kind === CALL.EPHEMERAL && version !== undefined;
-      const response = isEphemeral
-        ? this.#call(process.id, to, { ...call, version }, send)
-        : send();
+      const isEphemeral =
+        call.kind === CALL.EPHEMERAL && transport.requestVersion(to) !== undefined;
+      const response = isEphemeral ? this.#call(process.id, to, call, send) : send();
       return Promise.allSettled([response])
         .then(() => process.pause())
         .then(() => response);

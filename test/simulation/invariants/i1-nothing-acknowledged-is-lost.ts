@@ -7,7 +7,7 @@ import { collectRows } from '@queen-ts/engine/internal';
 import { ErasureMarks, liveRanges } from '@queen-ts/engine/testing';
 import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
 import type { AppendEffect } from '@queen-ts/protocol';
-import { splitAppends } from '@queen-ts/protocol/internal';
+import { singleEffects } from '@queen-ts/protocol/internal';
 import type { Entry, Membership, Message } from '@queen-ts/raft';
 import { isMajority } from '../facts/memberships.ts';
 import type { Process } from '../nodes/process.ts';
@@ -173,9 +173,7 @@ export class NothingAcknowledgedIsLost implements Invariant {
 /** The blocks of an entry that were erased in a topic. A lane still points to them, but no file may keep them. */
 function erasedBlocks(state: Engine['state'], { head }: Entry): AppendEffect[] {
   const marks = state.feature(ErasureMarks);
-  const [reader, blocks] = [new EntryHeadReader(head), [] as AppendEffect[]];
-  for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
-    if (effect.kind === EFFECT.APPENDS) blocks.push(...splitAppends(effect));
-  }
-  return blocks.filter(({ partition }) => marks.hasPartition(partition));
+  return [...singleEffects(new EntryHeadReader(head))]
+    .filter((effect) => effect.kind === EFFECT.APPEND)
+    .filter(({ partition }) => marks.hasPartition(partition));
 }
