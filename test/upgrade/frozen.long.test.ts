@@ -1,6 +1,7 @@
 // Data directories written by each release open whole in the current build. The nodes' clocks are
 // set relative to the recording, so leases, windows and retention do not depend on today's date.
 
+import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { logStatus } from '../e2e/cluster/harness/log-start.ts';
 import { eventually } from '../support/eventually.ts';
@@ -53,6 +54,9 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
 
     it('has every queue, option, message, cursor and dead letter on every node', async () => {
       for (const node of deployment.nodes) {
+        expect(await metric(node, 'queen_cluster_version')).toBeGreaterThanOrEqual(
+          CLUSTER_VERSION_MIN,
+        );
         expect((await logStatus(node)).firstLogIndex).toBeGreaterThan(1);
         await expectUpgraded(node.client, commit, reads);
       }

@@ -1,5 +1,4 @@
 // Data directories that 0.6.0 left in the middle of an upgrade reach the newest cluster version with all their data.
-// The current build is never held, so no test here needs it to write an old format.
 
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { expect, it, onTestFinished } from 'vitest';
@@ -33,13 +32,14 @@ it.each(CASES)(
     const clock = clockAt(frozenAtMs + RUN_MS_MAX);
     await deployment.start(clock, topics.length > 0);
 
+    // A healthy node has raised its data, also behind a fence.
+    expect(await metric(node, 'queen_cluster_version')).toBe(CLUSTER_VERSION_MAX);
     if (name === 'fenced-at-5') {
       expect(await send(client, { path: '/api/v1/system/link' })).toMatchObject({ role: 'fenced' });
       const refused = await client.post('/api/v1/push', { items: [{ queue: 'new', payload: 1 }] });
       expect([refused.status, JSON.parse(refused.text).code]).toEqual([503, 'standby']);
       await write(client, 'DELETE', '/api/v1/system/link/fence');
     }
-    await expect.poll(() => metric(node, 'queen_cluster_version')).toBe(CLUSTER_VERSION_MAX);
     // Minutes have passed, in which a group turns from `Dead` to `Lagging`.
     const groups = reads.find(({ path }) => path === '/api/v1/consumer-groups')!;
     for (const group of groups.response as { state?: string }[]) delete group.state;

@@ -2,6 +2,7 @@
 // that a release recorded: from its data directories, from its backups, and on its standby.
 
 import { rm } from 'node:fs/promises';
+import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import { JWT_ENV, sign } from '@queen-ts/server/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { cli } from '../e2e/cluster/backup/operator.ts';
@@ -29,7 +30,7 @@ import {
 import { expectCut } from './frozen/version-6/generations.ts';
 import { expectGroups, expectKeptPartition } from './frozen/version-6/kafka-groups.ts';
 import { expectFinished, expectHeld } from './frozen/version-7/checks.ts';
-import { BUILT_RELEASES, clusterVersionOf, RELEASES, runsCostlyCases } from './releases.ts';
+import { clusterVersionOf, LAST_RELEASE, RELEASES, runsCostlyCases } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
 const FORTY_DAYS_MS = 40 * 86_400_000;
@@ -51,38 +52,62 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
     await expectToGoOn(deployment, recording, recording.frozenAtMs);
   });
 
-  if (BUILT_RELEASES.includes(commit))
+  it(
+    'goes on at a standby that is upgraded before its source, and then promoted',
+    { timeout: BUILD_DEADLINE_MS },
+    async () => {
+      const released = commit === LAST_RELEASE ? await buildRelease(commit) : undefined;
+      const [source, standby] = [await create(1, released), await create(1)];
+      const { client } = standby.nodes[0]!;
+      await source.unpack(`${path}.tar.gz`);
+      await standby.unpack(`${path}.standby.tar.gz`);
+      const clock = clockAt(frozenAtMs);
+      standby.nodes[0]!.settings = standbySettings(source);
+      await standby.start(clock);
+      await expectReadsToWait(standby, commit);
+      // The source of an older release is upgraded at once, and its raise opens the standby.
+      await source.start({ ...clock, ...SOURCE_SETTINGS });
+      await untilCopied(standby, source);
+      await expectResponses(
+        client,
+        withCurrentSizes(commit, reads).filter((read) => !needsPromotion(read)),
+      );
+
+      await source.kill();
+      source.nodes[0]!.checkout = undefined;
+      await source.start({ ...clock, ...SOURCE_SETTINGS });
+      await source.nodes[0]!.client.push([{ queue: 'after-upgrade', payload: 6 }]);
+      await untilCopied(standby, source);
+
+      await source.kill();
+      await promote(standby);
+      const { messages } = await eventually('a pop', () => client.pop('after-upgrade'));
+      expect(messages).toMatchObject([{ data: 6 }]);
+      await expectResponses(client, reads.filter(needsPromotion));
+      await standby.kill();
+      await expectToGoOn(standby, single, frozenAtMs + 300_000);
+    },
+  );
+
+  if (commit === LAST_RELEASE)
     it(
-      'goes on at a standby that is upgraded before its source, and then promoted',
+      'is followed by a standby that still runs the release',
       { timeout: BUILD_DEADLINE_MS },
       async () => {
-        const [source, standby] = [await create(1, await buildRelease(commit)), await create(1)];
-        const { client } = standby.nodes[0]!;
+        const [source, standby] = [await create(1), await create(1, await buildRelease(commit))];
         await source.unpack(`${path}.tar.gz`);
         await standby.unpack(`${path}.standby.tar.gz`);
         const clock = clockAt(frozenAtMs);
-        standby.nodes[0]!.settings = standbySettings(source);
         await source.start({ ...clock, ...SOURCE_SETTINGS });
-        await standby.start(clock);
-        await untilCopied(standby, source);
-        await expectResponses(
-          client,
-          withCurrentSizes(commit, reads).filter((read) => !needsPromotion(read)),
-        );
-
-        await source.kill();
-        source.nodes[0]!.checkout = undefined;
-        await source.start({ ...clock, ...SOURCE_SETTINGS });
+        await standby.start({ ...clock, ...standbySettings(source) });
         await source.nodes[0]!.client.push([{ queue: 'after-upgrade', payload: 6 }]);
         await untilCopied(standby, source);
-
         await source.kill();
         await promote(standby);
-        const { messages } = await eventually('a pop', () => client.pop('after-upgrade'));
+        const { messages } = await eventually('a pop', () =>
+          standby.nodes[0]!.client.pop('after-upgrade'),
+        );
         expect(messages).toMatchObject([{ data: 6 }]);
-        await expectResponses(client, reads.filter(needsPromotion));
-        await standby.kill();
-        await expectToGoOn(standby, single, frozenAtMs + 300_000);
       },
     );
 
@@ -93,6 +118,7 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
     const [lost, standby] = [await create(3), await create(3)];
     await standby.unpack(`${cluster.path}.standby.tar.gz`);
     await standby.start({ ...clockAt(cluster.frozenAtMs), ...standbySettings(lost) });
+    await expectReadsToWait(standby, commit);
     await promote(standby);
     // The source's last push went to `archived`.
     const copied = cluster.reads.filter((read) => !JSON.stringify(read).includes('"archived"'));
@@ -136,6 +162,17 @@ async function create(size: number, checkout?: string): Promise<Deployment> {
   const deployment = await Deployment.create(size, checkout);
   onTestFinished(() => deployment.dispose());
   return deployment;
+}
+
+/** A standby whose data is older than this build serves shows its status, and refuses reads. */
+async function expectReadsToWait({ nodes }: Deployment, commit: string): Promise<void> {
+  if (clusterVersionOf(commit) >= CLUSTER_VERSION_MIN) return;
+  for (const { client } of nodes) {
+    expect(await send(client, { path: '/api/v1/system/link' })).toMatchObject({ role: 'standby' });
+    const { status, text } = await client.request('GET', '/api/v1/resources/queues');
+    expect([status, JSON.parse(text).code]).toEqual([503, 'standby']);
+    expect(text).toContain('upgrade its source, or promote it');
+  }
 }
 
 async function promote({ nodes }: Deployment): Promise<void> {

@@ -1,4 +1,4 @@
-// The SDK and the command line of each release that has them work against the current build.
+// The SDK and the command line of the last release work against the current build.
 
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -9,18 +9,17 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { useBroker } from '../support/use-broker.ts';
 import { buildRelease } from './build-release.ts';
-import { BUILT_RELEASES, clusterVersionOf } from './releases.ts';
+import { LAST_RELEASE } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
 
 const broker = useBroker();
 
-// The first release had neither.
-describe.each(BUILT_RELEASES.filter((it) => clusterVersionOf(it) > 1))('%s', (commit) => {
+describe('the last release', () => {
   let checkout: string;
 
   beforeAll(async () => {
-    checkout = await buildRelease(commit);
+    checkout = await buildRelease(LAST_RELEASE);
   }, BUILD_DEADLINE_MS);
 
   it('has an SDK that pushes, consumes, retries, redrives, and uses KV and locks', async () => {
@@ -29,7 +28,7 @@ describe.each(BUILT_RELEASES.filter((it) => clusterVersionOf(it) > 1))('%s', (co
     );
     const queen = new Queen({ url: broker.client.url, handleSignals: false });
     onTestFinished(() => queen.close());
-    const name = `sdk-${commit}`;
+    const name = 'sdk';
     const queue = () => queen.queue(name);
     await queue().config({ retryLimit: 1 }).create();
     const items = [0, 1, 2].map((data) => ({ transactionId: `t${data}`, data }));
@@ -69,7 +68,7 @@ describe.each(BUILT_RELEASES.filter((it) => clusterVersionOf(it) > 1))('%s', (co
       const env = INHERITED_ENVIRONMENT;
       return (await promisify(execFile)(process.execPath, args, { env })).stdout;
     };
-    const name = `cli-${commit}`;
+    const name = 'cli';
     expect(await cli(`push ${name} --partition p --data {"id":41} -o json`)).toContain('queued');
     expect(await cli(`pop ${name} --group g -o ndjson`)).toContain('{"id":41}');
     expect(await cli(`why ${name} p --group g`)).toMatch(/leased/i);

@@ -13,16 +13,15 @@ export const RELEASES: readonly string[] = [
   '400e2243',
 ];
 
-/** The releases whose programs the tests build and run. `.ci/run` chooses the last one alone. */
-export const BUILT_RELEASES =
-  process.env['QUEEN_TEST_RELEASES'] === 'last' ? RELEASES.slice(-1) : RELEASES;
+/** The only release from which a live cluster rolls, and whose SDK and command line are tested. */
+export const LAST_RELEASE = RELEASES.at(-1)!;
 
 /** The last release that writes older formats. Its recording also has directories in the middle of an upgrade. */
 export const LAST_WITH_OLD_WRITERS = '400e2243';
 
 /** Whether the costly cases of a recording run. Those of 0.6.0 and later do not fit into the time of `.ci/run`. */
 export function runsCostlyCases(release: string): boolean {
-  return BUILT_RELEASES === RELEASES || clusterVersionOf(release) < 7;
+  return process.env['QUEEN_TEST_RELEASES'] !== 'last' || clusterVersionOf(release) < 7;
 }
 
 /** The cluster version of a release: each has one more than the last. */

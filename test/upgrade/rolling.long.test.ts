@@ -1,4 +1,4 @@
-// A live three-node cluster of each release is upgraded to the current build one member at a time,
+// A live three-node cluster of the last release is upgraded to the current build one member at a time,
 // under load. Old and new members lead in turn, and send each other snapshots.
 
 import { randomUUID } from 'node:crypto';
@@ -11,7 +11,7 @@ import { messageId, pushBody, readFramedPop } from '../support/binary-forms.ts';
 import { eventually } from '../support/eventually.ts';
 import { metric } from './metric.ts';
 import { buildRelease } from './build-release.ts';
-import { BUILT_RELEASES, clusterVersionOf, CURRENT } from './releases.ts';
+import { clusterVersionOf, CURRENT, LAST_RELEASE } from './releases.ts';
 import { Traffic } from './rolling/traffic.ts';
 import { Workload } from './rolling/workload.ts';
 
@@ -24,13 +24,13 @@ const ENVIRONMENT = {
   QUEEN_RAFT_PURGE_HOLD_S: '0',
 };
 
-describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
+describe('a live cluster of the last release', () => {
   let released: string;
   let cluster: MemberCluster;
   let traffic: Traffic;
 
   beforeAll(async () => {
-    released = await buildRelease(commit);
+    released = await buildRelease(LAST_RELEASE);
     cluster = await MemberCluster.found({ size: 3, checkout: released, environment: ENVIRONMENT });
     traffic = new Traffic(cluster);
   }, BUILD_DEADLINE_MS);
@@ -76,8 +76,8 @@ describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
     await traffic.throughEveryMember();
   }
 
-  /** Plain pushes and framed pops work under any leader. Packed pushes wait for the cluster version. */
-  async function expectBinaryForms(id: number, { isPackedStored }: { isPackedStored: boolean }) {
+  /** Plain and packed pushes, and framed pops, work under any leader. */
+  async function expectBinaryForms(id: number) {
     const { client } = cluster.member(id);
     const queue = `binary-${randomUUID()}`;
     const push = (flags: number) => {
@@ -86,11 +86,10 @@ describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
       return client.request('POST', '/api/v1/push', { body });
     };
     await eventually('a plain push', async () => (await push(4)).status === 201);
-    const expected = isPackedStored ? messageId(8) : 'cluster_version';
-    await eventually('a packed push', async () => (await push(8)).text.includes(expected));
+    await eventually('a packed push', async () => (await push(8)).text.includes(messageId(8)));
     const { bytes } = await client.request('GET', `/api/v1/pop/queue/${queue}?frames=true`);
     const payloads = readFramedPop(bytes!).messages.map(({ data }) => data);
-    expect(payloads).toEqual(isPackedStored ? [4, 8] : [4]);
+    expect(payloads).toEqual([4, 8]);
   }
 
   async function expectRefusal(id: number) {
@@ -98,9 +97,7 @@ describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
     member.checkout = released;
     await member.spawn();
     expect((await member.exited()).code).toBe(1);
-    expect(member.log).toMatch(
-      /directory format version \d+, this program knows|the data is at cluster version/,
-    );
+    expect(member.log).toContain('the data is at cluster version');
   }
 
   const versionAt = (id: number) => metric(cluster.member(id), 'queen_cluster_version');
@@ -131,14 +128,14 @@ describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
       await restartWithSnapshot(1, CURRENT, [2, 3]);
       await lead(1);
       const releasedVersion = await versionAt(1);
-      expect(releasedVersion).toBe(clusterVersionOf(commit));
-      await expectBinaryForms(1, { isPackedStored: releasedVersion >= 2 });
+      expect(releasedVersion).toBe(clusterVersionOf(LAST_RELEASE));
+      await expectBinaryForms(1);
 
       // An old member installs the snapshot of a new leader, then leads the new members.
       await restart(2, CURRENT);
       await restartWithSnapshot(3, released, [1, 2]);
       await lead(3);
-      await expectBinaryForms(1, { isPackedStored: releasedVersion >= 2 });
+      await expectBinaryForms(1);
 
       // The last old member is upgraded while it leads, and holds the cluster version back.
       await restartHeld(3, releasedVersion);
@@ -155,7 +152,7 @@ describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
         await eventually('the raise', async () => (await versionAt(id)) === CLUSTER_VERSION_MAX);
       }
       await traffic.throughEveryMember();
-      await expectBinaryForms(1, { isPackedStored: true });
+      await expectBinaryForms(1);
 
       // After a raise the release refuses the directory, and leaves it usable.
       if (releasedVersion < CLUSTER_VERSION_MAX) await restart(1, CURRENT, () => expectRefusal(1));

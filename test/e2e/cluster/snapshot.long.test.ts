@@ -187,39 +187,34 @@ describe('a member that was away for too long', () => {
 });
 
 describe('what nobody retains any more', () => {
-  it.each(['3', '4'])(
-    'gives its disk space back on every member at cluster version %s',
-    async (version) => {
-      const environment = { ...ENVIRONMENT, QUEEN_RAFT_MAX_CLUSTER_VERSION: version };
-      cluster = await MemberCluster.found({ size: 3, environment });
-      const leader = await cluster.electedLeader();
-      const options = { retentionEnabled: true, completedRetentionSeconds: 1 };
-      const body = JSON.stringify({ queue: 'kept', options });
-      await cluster.member(leader).client.request('POST', '/api/v1/configure', { body });
-      await push(leader, 0, 1500);
-      const full = await Promise.all(
-        cluster.members.map((id) => storedBytesIn(cluster.member(id).dataDirectory)),
-      );
-      expect(Math.min(...full)).toBeGreaterThan(6_000_000);
-      await popAll(leader, 'all');
-      // The log goes on, so that checkpoints follow in which the messages are gone.
-      let number = 10_000;
-      await eventually(
-        'the logs to shrink',
-        async () => {
-          await push(leader, number, number + 20);
-          await popAll(leader, 'all');
-          number += 20;
-          // At full speed there would be as much again between two passes of the sweeper.
-          await new Promise((resolve) => setTimeout(resolve, 250));
-          const now = await Promise.all(
-            cluster.members.map((id) => storedBytesIn(cluster.member(id).dataDirectory)),
-          );
-          return now.every((bytes, i) => bytes < (full[i] ?? 0) / 2);
-        },
-        120_000,
-      );
-    },
-    240_000,
-  );
+  it('gives its disk space back on every member', async () => {
+    cluster = await MemberCluster.found({ size: 3, environment: ENVIRONMENT });
+    const leader = await cluster.electedLeader();
+    const options = { retentionEnabled: true, completedRetentionSeconds: 1 };
+    const body = JSON.stringify({ queue: 'kept', options });
+    await cluster.member(leader).client.request('POST', '/api/v1/configure', { body });
+    await push(leader, 0, 1500);
+    const full = await Promise.all(
+      cluster.members.map((id) => storedBytesIn(cluster.member(id).dataDirectory)),
+    );
+    expect(Math.min(...full)).toBeGreaterThan(6_000_000);
+    await popAll(leader, 'all');
+    // The log goes on, so that checkpoints follow in which the messages are gone.
+    let number = 10_000;
+    await eventually(
+      'the logs to shrink',
+      async () => {
+        await push(leader, number, number + 20);
+        await popAll(leader, 'all');
+        number += 20;
+        // At full speed there would be as much again between two passes of the store.
+        await new Promise((resolve) => setTimeout(resolve, 250));
+        const now = await Promise.all(
+          cluster.members.map((id) => storedBytesIn(cluster.member(id).dataDirectory)),
+        );
+        return now.every((bytes, i) => bytes < (full[i] ?? 0) / 2);
+      },
+      120_000,
+    );
+  }, 240_000);
 });

@@ -1,4 +1,4 @@
-// A live cluster of a release gets mutual TLS and a new encryption key, one member at a time,
+// A live cluster of the last release gets mutual TLS and a new encryption key, one member at a time,
 // under load.
 
 import { TestAuthority } from '@queen-ts/base/testing';
@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { metric } from '../../upgrade/metric.ts';
 import { buildRelease } from '../../upgrade/build-release.ts';
-import { BUILT_RELEASES, CURRENT } from '../../upgrade/releases.ts';
+import { CURRENT, LAST_RELEASE } from '../../upgrade/releases.ts';
 import { Traffic } from '../../upgrade/rolling/traffic.ts';
 import { Workload } from '../../upgrade/rolling/workload.ts';
 import { MemberCluster } from './harness/member-cluster.ts';
@@ -31,7 +31,7 @@ let cluster: MemberCluster;
 let traffic: Traffic;
 
 beforeAll(async () => {
-  const checkout = await buildRelease(BUILT_RELEASES[0]!);
+  const checkout = await buildRelease(LAST_RELEASE);
   const environment = { QUEEN_ENCRYPTION_KEY: OLD_KEY };
   cluster = await MemberCluster.found({ size: 3, checkout, environment });
   traffic = new Traffic(cluster);

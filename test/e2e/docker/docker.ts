@@ -3,15 +3,13 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { LAST_RELEASE } from '../../upgrade/releases.ts';
 
 /** The root of this checkout. */
 export const ROOT = join(import.meta.dirname, '../../..');
 
 /** The image of this checkout. */
 export const IMAGE = 'queen-ts-test:current';
-
-/** The commit whose image the upgrade starts from. */
-export const RELEASED_COMMIT = 'e925def8';
 
 /** A first build installs every dependency. */
 const COMMAND_MS_MAX = 900_000;
@@ -50,12 +48,12 @@ export async function buildImage(tag: string, folder: string, ...flags: string[]
   await docker('build', '--force-rm', '-f', file, '-t', tag, ...flags, folder);
 }
 
-/** Builds the image of {@link RELEASED_COMMIT} with its own Dockerfile, once; resolves with its tag. */
+/** Builds the image of {@link LAST_RELEASE} with its own Dockerfile, once; resolves with its tag. */
 export async function releasedImage(): Promise<string> {
-  const tag = `queen-ts-test:${RELEASED_COMMIT}`;
+  const tag = `queen-ts-test:${LAST_RELEASE}`;
   if ((await docker('images', '-q', tag)) !== '') return tag;
   const options = { ...OPTIONS, encoding: 'buffer' } as const;
-  const { stdout } = await promisify(execFile)('git', ['archive', RELEASED_COMMIT], options);
+  const { stdout } = await promisify(execFile)('git', ['archive', LAST_RELEASE], options);
   await dockerBytes(['build', '-f', 'deploy/docker/Dockerfile', '-t', tag, '-'], stdout);
   return tag;
 }

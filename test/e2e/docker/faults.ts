@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { docker, RELEASED_COMMIT, releasedImage } from './docker.ts';
+import { LAST_RELEASE } from '../../upgrade/releases.ts';
+import { docker, releasedImage } from './docker.ts';
 import { pushSome, underLoad } from './load.ts';
 import { NODES } from './project.ts';
 import type { Project } from './project.ts';
@@ -89,7 +90,7 @@ export async function upgrade(project: Project): Promise<string> {
     return clusterVersion === supportedVersion && clusterVersion;
   });
   for (const node of NODES) await project.cli(node, '--version');
-  return `from ${RELEASED_COMMIT}, cluster version ${before} to ${after}, ${checked}`;
+  return `from ${LAST_RELEASE}, cluster version ${before} to ${after}, ${checked}`;
 }
 
 function othersThan(node: number): number[] {

@@ -45,12 +45,20 @@ export function executable(...args: string[]): Promise<ToolRun> {
 }
 
 /** Runs a command in this process, which saves the start of the executable. Offline operations still get a process. */
-export async function cli(...args: string[]): Promise<ToolRun> {
+export function cli(...args: string[]): Promise<ToolRun> {
+  return cliWith({}, ...args);
+}
+
+/** As {@link cli}, with environment variables. */
+export async function cliWith(
+  variables: Record<string, string>,
+  ...args: string[]
+): Promise<ToolRun> {
   const output = { stdout: '', stderr: '' };
   const writeOut = (text: string): void => void (output.stdout += text);
   const running = runCli(args, {
     version: VERSION,
-    env: {},
+    env: variables,
     writeOut,
     writeBytes: (bytes) => writeOut(Buffer.from(bytes).toString()),
     writeError: (text) => void (output.stderr += text),

@@ -1,4 +1,4 @@
-// The lost-quorum drill on a cluster of the first release, whose other members come back with the same
+// The lost-quorum drill on a cluster of the last release, whose other members come back with the same
 // token and addresses. The recovery is killed after each of its steps.
 
 import { existsSync } from 'node:fs';
@@ -7,18 +7,16 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../support/eventually.ts';
 import { buildRelease } from '../../../upgrade/build-release.ts';
-import { BUILT_RELEASES, clusterVersionOf } from '../../../upgrade/releases.ts';
+import { clusterVersionOf, LAST_RELEASE } from '../../../upgrade/releases.ts';
 import { JOIN, MembershipRoutes } from '../harness/membership.ts';
 import { findPlaces, memberAt } from '../harness/places.ts';
 import { cli, dieAtStep, pushSome, refusalOf, stored } from './operator.ts';
 
-const RELEASE = BUILT_RELEASES[0]!;
-
 /** Lets the release pass the version check, so that only the cluster id keeps it out. */
-const HELD = { QUEEN_RAFT_MAX_CLUSTER_VERSION: String(clusterVersionOf(RELEASE)) };
+const HELD = { QUEEN_RAFT_MAX_CLUSTER_VERSION: String(clusterVersionOf(LAST_RELEASE)) };
 
 it('makes the survivor a cluster that old members cannot join, and that grows', async () => {
-  const released = await buildRelease(RELEASE);
+  const released = await buildRelease(LAST_RELEASE);
   const places = await findPlaces(3);
   const members = places.map((place) => memberAt(place, places, { QUEEN_RAFT_ELECTION_MS: '500' }));
   onTestFinished(async () => {
@@ -44,8 +42,7 @@ it('makes the survivor a cluster that old members cannot join, and that grows', 
   // Opening a directory may take steps before the recovery begins.
   for (let step = 1; existsSync(join(dir, 'identity.json')); step++)
     expect(await dieAtStep(request, step)).toBe(true);
-  const knowsRecovery = clusterVersionOf(RELEASE) > 1;
-  expect(await refusalOf(survivor)).toContain(knowsRecovery ? 'was interrupted' : 'identity.json');
+  expect(await refusalOf(survivor)).toContain('was interrupted');
   survivor.checkout = undefined;
   expect(await refusalOf(survivor)).toContain('`queen-ts recover` was interrupted');
   // Each run goes on from what the one before has left.

@@ -281,14 +281,6 @@ test('a wrong token, source, key or history is named, and the copy stays', async
   expect(await stored(mirror.client)).toEqual(pushed);
 });
 
-test('a source below the cluster version of standbys says so', async () => {
-  const source = await Site.plan(1, { QUEEN_RAFT_MAX_CLUSTER_VERSION: '4' });
-  await source.start();
-  const [mirror] = (await Site.plan(1)).follow(source).nodes;
-  await mirror.spawn();
-  await eventually('the cause', () => mirror.log.includes('needs cluster version 5'), WAIT_MS);
-});
-
 test('a source drops its log for an absent standby, which then says how to seed anew', async () => {
   const [source, standby] = await Site.pair(1, SHORT_LOG);
   const [[origin], [mirror]] = [source.nodes, standby.nodes];
