@@ -12,7 +12,7 @@ import { eventually } from '../support/eventually.ts';
 import type { HttpClient } from '../support/http-client.ts';
 import { buildRelease } from './build-release.ts';
 import { send, write } from './frozen/contents.ts';
-import { withCurrentSizes } from './frozen/corrections.ts';
+import { expectUpgraded } from './frozen/corrections.ts';
 import { clockAt, Deployment, SIZES } from './frozen/deployment.ts';
 import type { Recording } from './frozen/freeze.ts';
 import { expectResponses, readRecording } from './frozen/recording.ts';
@@ -68,9 +68,10 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
       // The source of an older release is upgraded at once, and its raise opens the standby.
       await source.start({ ...clock, ...SOURCE_SETTINGS });
       await untilCopied(standby, source);
-      await expectResponses(
+      await expectUpgraded(
         client,
-        withCurrentSizes(commit, reads).filter((read) => !needsPromotion(read)),
+        commit,
+        reads.filter((read) => !needsPromotion(read)),
       );
 
       await source.kill();

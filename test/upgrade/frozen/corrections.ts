@@ -42,8 +42,8 @@ export async function expectUpgraded(
   await expectResponses(client, reads);
 }
 
-/** A copy of the reads, with the sizes and routes that this build has at any cluster version. */
-export function withCurrentSizes(release: string, recorded: readonly Read[]): readonly Read[] {
+/** A copy of the reads, with the sizes and routes that this build has. */
+function withCurrentSizes(release: string, recorded: readonly Read[]): readonly Read[] {
   const reads = structuredClone(recorded);
   if (clusterVersionOf(release) !== 6) return reads;
   for (const read of reads) shrinkJobIndexes(read);
