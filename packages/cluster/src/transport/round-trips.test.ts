@@ -52,15 +52,15 @@ test.each([
   });
 });
 
-test('the outcome of a pop', () => {
-  forAll(POP_OUTCOME, (value) => {
+test('the outcome of a pop', async () => {
+  await forAll(POP_OUTCOME, (value) => {
     const response = { index: 7, value };
     expect(calls.decodeResponse(calls.encodeResponse(response))).toEqual(response);
   });
 });
 
-test('an error', () => {
-  forAll(BROKER_ERROR, (error) => {
+test('an error', async () => {
+  await forAll(BROKER_ERROR, (error) => {
     expect(() => calls.decodeResponse(calls.encodeError(error))).toThrow(
       expect.objectContaining({
         ...Object.fromEntries(Object.entries(error)),

@@ -57,10 +57,10 @@ test('the parts of a push', async () => {
   });
 });
 
-test('a staged batch of a Kafka transaction', () => {
+test('a staged batch of a Kafka transaction', async () => {
   // A record has none of these.
   const unused = ['clientIds', 'delays', 'expectedOffsets', 'priorities'];
-  forAll(fc.tuple(PUSH_COMMAND, fc.nat(2), fc.nat(1023)), ([push, sealing, lane]) => {
+  await forAll(fc.tuple(PUSH_COMMAND, fc.nat(2), fc.nat(1023)), ([push, sealing, lane]) => {
     const { itemColumns, groupColumns } = push;
     const minted = (value, at) =>
       ({

@@ -100,13 +100,13 @@ describe('the head of an entry', () => {
 
   test('writes the terms of hand-outs once, unless one of them differs', async () => {
     const anyPut = CORE_EFFECTS[EFFECT.HANDOUT_PUT];
-    const [put] = fc.sample(anyPut, 1);
+    const [put] = await fc.sample(anyPut, { numRuns: 1 });
 
     const next = { ...put, partition: 9, offset: 5, count: 3 };
     const effects = [put, IDLE_CURSOR, next, { ...next, partition: 10 }];
     expect(decode(encode(effects))).toEqual(effects);
     expect(encode(effects).length - encode(effects.slice(0, 2)).length).toBe(8);
-    forAll(fc.tuple(anyPut, anyPut), ([first, other]) => {
+    await forAll(fc.tuple(anyPut, anyPut), ([first, other]) => {
       const pairs = Object.keys({ ...first, ...other }).flatMap((name) => [
         first,
         { ...first, [name]: other[name] },

@@ -30,8 +30,8 @@ test('a repeated push with links gets the first outcome', async () => {
   });
 });
 
-test('a repeated pop gets the first outcome, without the names of its partitions', () => {
-  forAll(pop, (request) => {
+test('a repeated pop gets the first outcome, without the names of its partitions', async () => {
+  await forAll(pop, (request) => {
     const claims = request.outcome.claims.map((claim) => ({ ...claim, partition: '' }));
     expect(repeated(request, true)).toEqual({ ...request.outcome, claims });
   });
