@@ -63,7 +63,7 @@ export function flowControlCases(scene: () => Scene): void {
     await dialog.getByRole('spinbutton', { name: 'Deliveries' }).fill('100');
     await dialog.getByLabel('Messages in flight').fill('20');
     await confirm(dialog, 'Save', 'Saved');
-    await expectText(card(page, 'Limits'), /100 in 1s, at most 100 at once.*0 of at most 20/);
+    await expectText(card(page, 'Limits'), /100 in 1 s, at most 100 at once.*0 of at most 20/);
   });
 
   test('repairs the head, and not a message that has become the head since', async () => {

@@ -24,10 +24,10 @@ export function groupCases(scene: () => Scene): void {
 
     const page = await scene().open(at('groups'));
     await page.getByLabel('Search groups and queues').fill('LEDGER');
-    await expectText(rowsOf(page, 'Consumer groups'), /^ledger.* 7 \d+ (ms|s|min)/);
+    await expectText(rowsOf(page, 'Consumer groups'), /^ledger.* 7 \d+(ms|s|m)/);
     await link(page, group).click();
     await expectText(stat(page, 'Lag in messages'), '7 In 2 partitions');
-    await expectText(stat(page, 'Lag in time'), /^\d+ (ms|s|min)/);
+    await expectText(stat(page, 'Lag in time'), /^\d+(ms|s|m)/);
     await expectText(rowsOf(page, 'Most stuck partitions'), /^oldest<script>.* 2 .* newer .* 5 /);
 
     const skip = await openDialog(page, 'Seek');

@@ -30,7 +30,7 @@ export function overviewCases(scene: () => Scene): void {
     await expectText(stat(page, 'Cluster'), 'Healthy 3 of 3 nodes up');
     await expectText(stat(page, 'Pushed'), /^[1-9][\d.]*K?\/s/);
     await expectText(card(page, 'Throughput'), /Pushed [\d.]+K?\/s/);
-    await expectText(card(page, 'Lag'), /Oldest pending message [1-9]\d* (s|min)/);
+    await expectText(card(page, 'Lag'), /Oldest pending message [1-9]\d*(s|m)/);
     await expectText(rowsOf(page, 'Busiest queues'), NEGLECTED);
 
     const hour = page.waitForResponse((it) => it.url().includes('rangeSeconds=3600') && it.ok());
