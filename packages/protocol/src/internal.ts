@@ -9,7 +9,7 @@ export { BlockLayout } from './block/block-layout.ts';
 export { unescape } from './json/strings.ts';
 export { openFrames } from './block/sealing.ts';
 export { decodeBase64 } from './features/timers/base64.ts';
-export { asAppends, splitAppends } from './entry/appends.ts';
+export { asAppends } from './entry/appends.ts';
 export type { AppendsEffect } from './entry/effects.ts';
 export { singleEffects } from './entry/single-effects.ts';
 export type { SingleEffect } from './entry/single-effects.ts';

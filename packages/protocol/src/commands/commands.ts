@@ -216,7 +216,7 @@ export interface SharedPop {
   readonly workerName?: string;
   /** Hash of the client's `attemptId`. A retry gets those messages of the first attempt that are still leased. */
   readonly attemptId?: Id128;
-  /** How many tries under `attemptId` the client has given up. For groups of either mode; older leaders ignore it. */
+  /** How many tries under `attemptId` the client has given up. For groups of either mode. */
   readonly retry?: number;
   /** A validation error in these parameters. It fails the pop only for a group in pop mode. */
   readonly problem?: string;

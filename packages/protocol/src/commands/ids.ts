@@ -14,5 +14,5 @@ export interface RequestId {
   readonly sinceUs?: number;
 }
 
-/** Partition numbers. They are floats only if one exceeds 32 bits, because older members expect words. */
+/** Partition numbers. They are floats only if one exceeds 32 bits. */
 export type PartitionColumn = Uint32Array | Float64Array;

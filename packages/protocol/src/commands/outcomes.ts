@@ -160,7 +160,7 @@ export interface PopOutcome {
     readonly isLastAttempt: boolean;
     /** The message may have crashed a worker, and an expiry of this delivery counts against it alone. */
     readonly isSuspect?: true;
-    /** How many more expiries a suspect survives. An older leader leaves it out. */
+    /** How many more expiries a suspect survives. */
     readonly expiriesLeft?: number;
   }[];
   /** Set when claims need receipts. */

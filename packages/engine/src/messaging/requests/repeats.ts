@@ -29,7 +29,7 @@ import { takeSpans } from '../pop/spans.ts';
 import { withRecalledFilter } from '../routing/filtered-groups.ts';
 import { resultMemoryFactor } from './reserve.ts';
 
-/** Stands for an outcome that was too large to keep, or was erased. No outcome has this tag, so older releases refuse a repeat too. */
+/** Stands for an outcome that was too large to keep, or was erased. No outcome has this tag. */
 const NOT_KEPT = Uint8Array.of(0);
 
 /** What is remembered of an encoded outcome. */

@@ -1,4 +1,4 @@
-// Tenants and grants in a cluster: long polls, restarts, ephemeral owners and members of an older release.
+// Tenants and grants in a cluster: long polls, restarts and ephemeral owners.
 
 import { TestMembers } from '@queen-ts/cluster/testing';
 import { popCommand } from '@queen-ts/engine/testing';
