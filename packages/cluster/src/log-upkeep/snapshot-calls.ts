@@ -4,11 +4,10 @@
 //
 //   call:   u8 version (1), u8 kind, transfer, then
 //     offer:  term, incarnation, index, term and checksum of the last record covered, membership (size, bytes),
-//             cluster version unless it is 1
+//             cluster version
 //     piece:  number from 0, bytes up to the end
 //     finish: nothing
-//   response: u8 version (1), u8 status, next piece, and to an offer of cluster version 4 or later what the
-//             receiver holds, up to the end
+//   response: u8 version (1), u8 status, next piece, and to an offer what the receiver holds, up to the end
 
 import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
 import type { LogPosition } from '@queen-ts/raft';
@@ -103,7 +102,7 @@ export function decodeSnapshotCall(bytes: Uint8Array): SnapshotCall {
   const incarnation = reader.varint();
   const position = { index: reader.varint(), term: reader.varint(), checksum: reader.varint() };
   const membership = reader.raw(reader.varint());
-  const clusterVersion = reader.remaining > 0 ? reader.varint() : 1;
+  const clusterVersion = reader.varint();
   reader.expectEnd();
   return { kind: 'offer', transfer, term, incarnation, position, membership, clusterVersion };
 }
