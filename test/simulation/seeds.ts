@@ -11,14 +11,17 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 /** A long run that favours seeks, repairs and positions, which other seeds seldom have. */
 export const GROUP_MOVES_SEED = 407;
 
+/** Runs that find a planted bug which the short seeds and the start of the range miss. */
+export const MUTANT_SEEDS = [2, 27, 30, 54, 170];
+
 /** The one short run of the profile `conversion`. */
 export const CONVERSION_SEED = 167;
 
 /** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
 export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53];
 
-/** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. */
-export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 30, 31, 37, 43, 45, 51];
+/** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. In seed 26, the quiet user needs the reserve. */
+export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 26, 30, 31, 37, 43, 45, 51];
 
 /** Runs of the profile `upgrade`. */
 export const UPGRADE_SEEDS = [1, 2, 6, 9];
@@ -44,7 +47,7 @@ export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number
 /** The seeds of a profile that CI runs: the short ones, and the first tenth of the range. */
 export function ciSeeds(profile: keyof typeof RANGES): number[] {
   const short = {
-    current: SHORT_SEEDS,
+    current: [...SHORT_SEEDS, ...MUTANT_SEEDS],
     conversion: [CONVERSION_SEED],
     sites: SITE_SEEDS,
     neighbours: NEIGHBOUR_SEEDS,

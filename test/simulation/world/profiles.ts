@@ -122,7 +122,7 @@ function neighbours(seed: number): Profile {
       noisyTenant,
       quietTenant: dice.pick(['quiet', noisyTenant]),
       noisyClients: dice.pick([2, 4, 4, 64]),
-      // None of `NEIGHBOUR_SEEDS` has them, so those runs stay as they were.
+      // None of the seeds in which release 0.5.0 fails has them.
       hasPools: seed % 6 === 2,
     },
     nodes: 3,
