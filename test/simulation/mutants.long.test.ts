@@ -51,7 +51,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'lease-ack-ignores-exception': [124, 'acks by lease count committed completions'],
   'lease-omits-last-row': [20288, 'I14 answers match what was committed'],
   'mirror-overstates-copy': [20332, 'loses only what it reports'],
-  'mirror-resets-readers': [53, 'is sent back without a reason'],
+  'mirror-resets-readers': [30, 'is sent back without a reason'],
   'promotion-hides-cut': [2, 'has read what no site holds'],
   'no-handover-grace': [337, 'I4 leases last'],
   'no-reserve': [26, 'a quiet user is not refused'],

@@ -18,7 +18,7 @@ export const MUTANT_SEEDS = [2, 27, 30, 54, 170];
 export const CONVERSION_SEED = 167;
 
 /** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
-export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53];
+export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53, 98];
 
 /** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. In seed 26, the quiet user needs the reserve. */
 export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 26, 30, 31, 37, 43, 45, 51];
