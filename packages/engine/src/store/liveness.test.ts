@@ -1,3 +1,5 @@
+// Tests which bytes of the log the state still needs.
+
 import { CodecError } from '@queen-ts/base';
 import { describe, expect, test } from 'vitest';
 import { EngineDriver } from '../testing.ts';
