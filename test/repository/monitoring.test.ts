@@ -147,7 +147,7 @@ describe.runIf(USES_PROMTOOL)('promtool', () => {
     expect([status, output]).toEqual([0, expect.stringContaining(`${rules.length} rules found`)]);
   });
 
-  it('finds no fault in the metrics of a node without legacy names', () => {
+  it('finds no fault in the metrics of a node', () => {
     expect(promtool(['check', 'metrics'], scraped)).toEqual({ status: 0, output: '' });
   });
 });

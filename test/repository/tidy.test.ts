@@ -75,14 +75,14 @@ describe('every source file', () => {
     expect(sources.filter((file) => sharing.test(read(file)))).toEqual([]);
   });
 
-  it('outside a legacy folder imports an old format only through its index.ts', () => {
-    const inner = /(from |import\(?\s*)'[^'\n]*\/legacy\/(?!([\w-]+\/)?index\.ts')/;
+  it('outside a folder of migrations imports an old format only through its index.ts', () => {
+    const inner = /(from |import\(?\s*)'[^'\n]*\/migrations\/(?!([\w-]+\/)?index\.ts')/;
     expect(code.filter((file) => inner.test(read(file)))).toEqual([]);
   });
 
-  it("outside a legacy folder and tests leaves the log's archive alone", () => {
+  it("outside a folder of migrations and tests leaves the log's archive alone", () => {
     const current = code.filter(
-      (file) => file.startsWith('packages/') && !/\/(legacy|testing)\/|\.test\.ts$/.test(file),
+      (file) => file.startsWith('packages/') && !/\/(migrations|testing)\/|\.test\.ts$/.test(file),
     );
     expect(current.filter((file) => /\.archive\b|[{,] archive[ ,].*=/.test(read(file)))).toEqual(
       [],
@@ -104,7 +104,7 @@ describe('every source file', () => {
     ];
     expect([...old, 'clusterVersion >= 8'].filter((it) => comparison.test(it))).toEqual(old);
     const current = code.filter(
-      (file) => file.startsWith('packages/') && !/\/(legacy|migrations)\/|\.test\.ts$/.test(file),
+      (file) => file.startsWith('packages/') && !/\/migrations\/|\.test\.ts$/.test(file),
     );
     expect(current.filter((file) => comparison.test(read(file)))).toEqual([]);
   });

@@ -13,7 +13,7 @@ import { readDeadLetter } from './messaging/dead-letters/checkpoint.ts';
 import { CursorBatchReader } from './messaging/groups/checkpoint-cursor-batches.ts';
 import { CursorReader } from './messaging/groups/checkpoint-cursors.ts';
 import { PartitionBatchReader } from './messaging/partitions/checkpoint-batches.ts';
-import { PartitionReader } from './legacy/checkpoint-1/index.ts';
+import { PartitionReader } from './migrations/checkpoint-1/index.ts';
 import { HandoutReader, readKeys, readMode } from './messaging/pop-mode/checkpoint.ts';
 import { DedupReader } from './messaging/push/checkpoint-dedup.ts';
 import { attachRun } from './messaging/push/checkpoint-runs.ts';

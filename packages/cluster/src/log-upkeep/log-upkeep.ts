@@ -13,7 +13,7 @@ import type {
   SnapshotStore,
 } from '@queen-ts/raft';
 import type { CheckpointJob } from '../checkpoint/checkpoint-job.ts';
-import { keepsArchive } from '../legacy/archive/index.ts';
+import { keepsArchive } from '../migrations/archive/index.ts';
 import type { VersionGate } from '../node/version-gate.ts';
 import type { Leadership } from '../replication/leadership.ts';
 import { Coverage } from './coverage.ts';

@@ -3,7 +3,7 @@
 
 import { WIDE_PARTITIONS } from '@queen-ts/base/internal';
 import type { Refused } from '@queen-ts/protocol';
-import { hasWideNumbers } from '../legacy/old-versions/index.ts';
+import { hasWideNumbers } from '../migrations/old-versions/index.ts';
 import type { State } from './state.ts';
 
 /** What has a number. */

@@ -1,7 +1,7 @@
 // The transaction ids of all queues (ADR 0016). Queues that remember ids for a similar time form a class with an index of
 // its own, so one queue's week does not keep another's ids. It is derived: replicas may expire ids at different times.
 
-import { hasIdClasses } from '../legacy/old-versions/index.ts';
+import { hasIdClasses } from '../migrations/old-versions/index.ts';
 import { DedupIndex } from '../tables/dedup-index.ts';
 import type { DedupMemory, FrozenDedup, IdColumns } from '../tables/dedup-index.ts';
 import { MaxCounter } from '../tables/max-counter.ts';

@@ -37,7 +37,7 @@ import { addRuntime } from '../metrics/runtime.ts';
 import { autoJoin } from '../node/membership/auto-join.ts';
 import { RemovalWatch } from '../node/membership/removal-watch.ts';
 import { ClockWatch } from '../node/clock/clock-watch.ts';
-import { ConversionWatch } from '../node/disk/legacy/index.ts';
+import { ConversionWatch } from '../migrations/index.ts';
 import type { Standby } from '../node/standby/standby.ts';
 import { DiskWatch, usedPart } from '../system/disk-watch.ts';
 import { AccessControl } from '../security/auth/access-control.ts';

@@ -2,7 +2,7 @@
 
 import type { DataDirectory } from '../directory/data-directory.ts';
 import { StorageError } from '../errors.ts';
-import { hasArchive } from '../legacy/archive/index.ts';
+import { hasArchive } from '../migrations/archive/index.ts';
 import { LevelLogStore } from '../log/log-store.ts';
 import type { BackupManifest } from './backup-file.ts';
 import type { BackupReader } from './backup-reader.ts';

@@ -4,10 +4,10 @@
 //   offset  size  field
 //   0       8     index, big-endian; 0 is the origin record, entries start at 1
 //   8       2     chunk, big-endian; 0 = header and head, 1.. = payload slices of PAYLOAD_CHUNK_BYTES,
-//                 4,096.. = payload slices of SMALL_SLICE_BYTES, 65,535 = which slices were purged (legacy)
+//                 4,096.. = payload slices of SMALL_SLICE_BYTES, 65,535 = which slices were purged (an old format)
 //
 // One other kind, 18 bytes, lies between the origin and the first entry: a page of the map of purged
-// records (legacy/purge-bitmaps):
+// records (migrations/purge-bitmaps):
 //
 //   0       10    key of index 0, chunk 65,535
 //   10      8     number of the page, big-endian

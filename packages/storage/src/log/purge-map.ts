@@ -1,6 +1,6 @@
 // Tells which records were deleted on purpose, so that any other missing record is detected as damage (I10).
 
-import { PurgePages } from '../legacy/purge-bitmaps/index.ts';
+import { PurgePages } from '../migrations/purge-bitmaps/index.ts';
 
 /** A prefix of the log, and the single records that were purged at an older cluster version. */
 export class PurgeMap extends PurgePages {

@@ -9,7 +9,7 @@ import type { CompactedRecord } from '@queen-ts/raft/internal';
 
 import { ChunkCache } from './chunk-cache.ts';
 import { corruption, describeError, StorageError } from '../errors.ts';
-import { decodeHoles } from '../legacy/purge-bitmaps/index.ts';
+import { decodeHoles } from '../migrations/purge-bitmaps/index.ts';
 import {
   HOLES_CHUNK,
   logKey,

@@ -14,7 +14,7 @@ import type { LogWrite } from '../log/log-database.ts';
 import type { LogView } from '../log/log-view.ts';
 import { mergeRanges } from '../log/packing/packer.ts';
 import { PurgeMap } from '../log/purge-map.ts';
-import { touchesHole } from '../legacy/purge-bitmaps/index.ts';
+import { touchesHole } from '../migrations/purge-bitmaps/index.ts';
 import type { RecordHeader } from '../log/record-fields.ts';
 import { payloadChunksOf } from '../log/record.ts';
 import type { Held } from '../messages/transfer/catch-up.ts';

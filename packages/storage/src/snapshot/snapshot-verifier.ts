@@ -4,7 +4,7 @@
 
 import type { LogPosition } from '@queen-ts/raft';
 
-import { decodeHoles, decodePurgePage, isProblem } from '../legacy/purge-bitmaps/index.ts';
+import { decodeHoles, decodePurgePage, isProblem } from '../migrations/purge-bitmaps/index.ts';
 import { HOLES_CHUNK, parseLogKey, parsePurgePageKey } from '../log/keys.ts';
 import type { PurgeMap } from '../log/purge-map.ts';
 import { checkPayloadChunk, decodeRecord, payloadChunksOf } from '../log/record.ts';

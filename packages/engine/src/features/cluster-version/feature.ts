@@ -3,7 +3,7 @@
 import { assert } from '@queen-ts/base';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
-import { wasRaised } from '../../legacy/old-versions/index.ts';
+import { wasRaised } from '../../migrations/old-versions/index.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import type { State } from '../../state/state.ts';
 

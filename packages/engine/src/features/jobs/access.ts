@@ -5,7 +5,7 @@ import { isGranted, shown } from '@queen-ts/protocol';
 import { allows } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
-import { adoptRow, unadoptedJob } from '../../legacy/job-adoption/index.ts';
+import { adoptRow, unadoptedJob } from '../../migrations/job-adoption/index.ts';
 import { retainedRow } from './places.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';

@@ -14,7 +14,7 @@ import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { KvState } from '../kv/state.ts';
-import { adoptNext, hasUnadopted } from '../../legacy/job-adoption/index.ts';
+import { adoptNext, hasUnadopted } from '../../migrations/job-adoption/index.ts';
 import {
   firstDependentLink,
   mayStillRun,

@@ -1,7 +1,7 @@
 // Refuses the acks whose results, progress or errors cannot be stored, before their first effect.
 
 import type { AckCommand, Refused, SettleCommand } from '@queen-ts/protocol';
-import { hasUnadopted } from '../../legacy/job-adoption/index.ts';
+import { hasUnadopted } from '../../migrations/job-adoption/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { plannedJob } from './access.ts';
 import { refuseResults } from './records/room.ts';

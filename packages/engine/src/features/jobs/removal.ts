@@ -4,7 +4,7 @@ import type { QueueMessages } from '../../state/feature.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { adoptNext, hasUnadoptedOf } from '../../legacy/job-adoption/index.ts';
+import { adoptNext, hasUnadoptedOf } from '../../migrations/job-adoption/index.ts';
 import { removeJob } from './cancellation/tombstones.ts';
 import { copyKey } from './copies.ts';
 import { BEYOND, SIDE, lastNumber, placeIn, sideKey, splitSideKey } from './records/keys.ts';

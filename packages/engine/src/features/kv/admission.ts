@@ -3,7 +3,7 @@
 import { isGranted, LOCKS_NAMESPACE, storesValue } from '@queen-ts/protocol';
 import type { KvOp, Refused } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
-import { unadoptedJob } from '../../legacy/job-adoption/index.ts';
+import { unadoptedJob } from '../../migrations/job-adoption/index.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import type { KvCaller } from './rows.ts';
 

@@ -5,7 +5,7 @@ import { InvariantError } from '@queen-ts/base';
 import { BLOCK_FLAG, BlockReader, ID_WORDS, payloadOf } from '@queen-ts/protocol';
 import { BlockLayout } from '@queen-ts/protocol/internal';
 import type { AppendsEffect } from '@queen-ts/protocol/internal';
-import { hasLinkKeys } from '../../legacy/old-versions/index.ts';
+import { hasLinkKeys } from '../../migrations/old-versions/index.ts';
 import type { DedupIndex } from '../../tables/dedup-index.ts';
 import { partitionRowByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';

@@ -3,7 +3,7 @@
 
 import type { Effect } from '@queen-ts/protocol';
 import { allows } from '@queen-ts/protocol/internal';
-import { leavesOffsetsUnmarked } from '../../legacy/old-versions/index.ts';
+import { leavesOffsetsUnmarked } from '../../migrations/old-versions/index.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

@@ -4,7 +4,7 @@ import { tenantKey } from '@queen-ts/protocol';
 import type { Effect, EffectOf } from '@queen-ts/protocol';
 import { fieldReader, filterOf } from '@queen-ts/protocol/internal';
 import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
-import { hasLastingRoutes } from '../../legacy/old-versions/index.ts';
+import { hasLastingRoutes } from '../../migrations/old-versions/index.ts';
 import { queueByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { AppendJournal, comparePositions } from '../../state/routing/append-list.ts';

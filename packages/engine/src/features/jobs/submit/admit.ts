@@ -22,7 +22,7 @@ import { refuseDemandOverQuota } from '../../quotas/enforce.ts';
 import { refuseBeyondHorizon, refuseKvGrowth } from '../../quotas/feature-limits.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { jobNotFound, plannedJob } from '../access.ts';
-import { plainJobRow } from '../../../legacy/job-adoption/index.ts';
+import { plainJobRow } from '../../../migrations/job-adoption/index.ts';
 import { mayBeEnding } from '../catch-up.ts';
 import { INLINE_BYTES_MAX } from '../records/data.ts';
 import { jobIdsOfPush, refuseRememberedId } from './message.ts';

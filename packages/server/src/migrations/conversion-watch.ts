@@ -1,8 +1,8 @@
 // Follows the conversion of an older release's messages to segments, for the log and for the disk gate.
 
 import type { Scheduler } from '@queen-ts/cluster';
-import type { Edge } from '../../../edge.ts';
-import type { DiskRoom } from '../../../system/disk-watch.ts';
+import type { Edge } from '../edge.ts';
+import type { DiskRoom } from '../system/disk-watch.ts';
 
 const CHECK_INTERVAL_US = 250_000;
 const LINE_INTERVAL_US = 30_000_000;

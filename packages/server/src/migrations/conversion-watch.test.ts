@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ConversionWatch } from './conversion-watch.ts';
 import type { ConvertingEdge } from './conversion-watch.ts';
-import { usedPart } from '../../../system/disk-watch.ts';
+import { usedPart } from '../system/disk-watch.ts';
 
 test('the allowance for copies is bounded, and ends two minutes after the conversion', () => {
   const store = { convertedRatio: 1 };
