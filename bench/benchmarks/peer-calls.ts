@@ -1,12 +1,6 @@
 // The cost of encoding and decoding a forwarded push and its response. There is no network.
 
-import {
-  CALL,
-  decodeCall,
-  decodeResponse,
-  encodeCall,
-  encodeResponse,
-} from '@queen-ts/cluster/internal';
+import { CALL, decodeCall, decodeResponse, encodeCall, encodeResponse } from '@queen-ts/cluster';
 import { pushCommand } from '@queen-ts/engine/testing';
 import type { PushOutcome } from '@queen-ts/protocol';
 import { defineBenchmark } from '../runner/benchmark.ts';

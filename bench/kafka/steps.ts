@@ -10,7 +10,7 @@ import {
   requestFrame,
   setProducer,
 } from '@queen-ts/kafka/testing';
-import { laneOf } from '@queen-ts/protocol/internal';
+import { laneOf } from '@queen-ts/protocol';
 import { PayloadMaker, randomBelow } from '../load/message.ts';
 import { expectPushed } from '../runner/loads.ts';
 import type { Step } from '../runner/loads.ts';

@@ -5,11 +5,19 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { formatUuid } from '@queen-ts/base';
 import type { WriteCommand } from '@queen-ts/cluster';
-import { DEFAULT_TENANT, parseAck, parsePop, parsePush, PUSH_GROUP } from '@queen-ts/protocol';
+import {
+  DEFAULT_TENANT,
+  parseAck,
+  parseLeaseAcks,
+  parsePop,
+  parsePush,
+  prebuildPush,
+  PUSH_GROUP,
+  unpackPop,
+} from '@queen-ts/protocol';
 import type { Id128, Outcome, PopCommand, PopOutcome, PushCommand } from '@queen-ts/protocol';
-import { parseLeaseAcks, prebuildPush, unpackPop } from '@queen-ts/protocol/internal';
-import { addBallast, Channel, EMPTY_REPORT, openRings, SystemRng } from '@queen-ts/server/internal';
-import type { ToCore, ToWorker, WorkerSettings } from '@queen-ts/server/internal';
+import { addBallast, Channel, EMPTY_REPORT, openRings, SystemRng } from '@queen-ts/server';
+import type { ToCore, ToWorker, WorkerSettings } from '@queen-ts/server';
 import { nowUs, PayloadMaker, randomBelow } from '../load/message.ts';
 import { inParallel, times } from '../runner/timing.ts';
 import {

@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import { TRANSPORT_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import type { Message, NodeId } from '@queen-ts/raft';
-import { addBallast, createRings, PeerThread, SYSTEM_CLOCK } from '@queen-ts/server/internal';
+import { addBallast, createRings, PeerThread, SYSTEM_CLOCK } from '@queen-ts/server';
 import { until } from '../runner/timing.ts';
 import { CHECKPOINTS } from './control.ts';
 import { Replay } from './recording.ts';

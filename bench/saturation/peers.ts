@@ -3,10 +3,10 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import { CALL, encodeResponse } from '@queen-ts/cluster/internal';
+import { CALL, encodeResponse } from '@queen-ts/cluster';
 import type { AppendReply, Message } from '@queen-ts/raft';
-import { addBallast, Channel, openRings } from '@queen-ts/server/internal';
-import type { FromPeerThread, PeerThreadSettings, ToPeerThread } from '@queen-ts/server/internal';
+import { addBallast, Channel, openRings } from '@queen-ts/server';
+import type { FromPeerThread, PeerThreadSettings, ToPeerThread } from '@queen-ts/server';
 import type { StandIns } from './control.ts';
 import { recorder, Replay } from './recording.ts';
 

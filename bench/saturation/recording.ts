@@ -2,8 +2,8 @@
 
 import { fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
-import type { SharedRing } from '@queen-ts/base/internal';
-import { appendBlocksOf } from '@queen-ts/protocol/internal';
+import type { SharedRing } from '@queen-ts/base';
+import { appendBlocksOf } from '@queen-ts/protocol';
 import type { AppendReply, Entry, Message, NodeId } from '@queen-ts/raft';
 import { nowUs, PayloadMaker, randomBelow } from '../load/message.ts';
 import { times } from '../runner/timing.ts';

@@ -2,7 +2,7 @@
 // gets the same replies, rows and files.
 
 import type { Entry } from '@queen-ts/raft';
-import { serveLog, serveStore } from '@queen-ts/storage/internal';
+import { serveLog, serveStore } from '@queen-ts/storage';
 import { parentPort } from 'node:worker_threads';
 
 /** No real payload is this small. */

@@ -2,8 +2,7 @@
 
 import { randomBelow, SeededRng } from '@queen-ts/base';
 import { caseCount } from '@queen-ts/base/testing';
-import { completed } from '@queen-ts/engine';
-import { readBudgetHolders, readJob } from '@queen-ts/engine/internal';
+import { completed, readBudgetHolders, readJob } from '@queen-ts/engine';
 import { ackCommand, EngineDriver, jobsCommand, restoredFrom } from '@queen-ts/engine/testing';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';

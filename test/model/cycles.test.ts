@@ -4,7 +4,7 @@
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { EngineDriver } from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
-import { readWhere } from '@queen-ts/protocol/internal';
+import { readWhere } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
 import { testSeed } from '../support/seeds.ts';

@@ -3,8 +3,7 @@
 
 import { formatUuid, SeededRng, UuidMinter } from '@queen-ts/base';
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { completed } from '@queen-ts/engine';
-import { epochEnd, epochOf, readFeed, readWatched, topicOf } from '@queen-ts/engine/internal';
+import { completed, epochEnd, epochOf, readFeed, readWatched, topicOf } from '@queen-ts/engine';
 import { EngineDriver, restoredFrom } from '@queen-ts/engine/testing';
 import { NO_OPENER } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';

@@ -2,8 +2,7 @@
 // and which records a removal must and must not take.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { completed } from '@queen-ts/engine';
-import { readJob, readJobPage } from '@queen-ts/engine/internal';
+import { completed, readJob, readJobPage } from '@queen-ts/engine';
 import {
   ackCommand,
   dump,

@@ -4,7 +4,7 @@ import { deepStrictEqual } from 'node:assert/strict';
 import { encodeUtf8 } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
 import { laneRecords } from '@queen-ts/engine/testing';
-import { laneOf, TRIM_ERROR } from '@queen-ts/protocol/internal';
+import { laneOf, TRIM_ERROR } from '@queen-ts/protocol';
 import { SECOND_US } from './state.ts';
 import type { ModelLane, ModelMessage, ModelQueue, ModelQueues } from './state.ts';
 

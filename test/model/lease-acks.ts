@@ -3,10 +3,8 @@
 
 import { deepStrictEqual } from 'node:assert/strict';
 import { formatUuid } from '@queen-ts/base';
-import { ACK_STATUS } from '@queen-ts/protocol';
-import type { OutcomeOf } from '@queen-ts/protocol';
-import { EXCEPTION_STATUS, partitionColumn } from '@queen-ts/protocol/internal';
-import type { AckLeasesCommand, LeaseException } from '@queen-ts/protocol/internal';
+import { ACK_STATUS, EXCEPTION_STATUS, partitionColumn } from '@queen-ts/protocol';
+import type { AckLeasesCommand, LeaseException, OutcomeOf } from '@queen-ts/protocol';
 import type { PlainAck, PlainAckItem } from './plain-commands.ts';
 import { findPartition } from './state.ts';
 import type { ModelQueues } from './state.ts';

@@ -1,11 +1,9 @@
 // Links a message on an engine, in the steps of the node that receives the request.
 
-import { completed } from '@queen-ts/engine';
-import { readLinkSources, withOriginals } from '@queen-ts/engine/internal';
+import { completed, readLinkSources, withOriginals } from '@queen-ts/engine';
 import { pushCommand } from '@queen-ts/engine/testing';
 import type { EngineDriver, Popped } from '@queen-ts/engine/testing';
-import { PUSH_STATUS } from '@queen-ts/protocol';
-import { StoredMessages, withLinkedMessages } from '@queen-ts/protocol/internal';
+import { PUSH_STATUS, StoredMessages, withLinkedMessages } from '@queen-ts/protocol';
 
 /** Returns whether the link was stored. */
 export function link(

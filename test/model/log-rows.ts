@@ -8,6 +8,7 @@ import {
   EFFECT,
   EntryHeadReader,
   MINTED_TXN,
+  singleEffects,
   splitContent,
 } from '@queen-ts/protocol';
 import type {
@@ -20,7 +21,6 @@ import type {
   PayloadReader,
   QueuePutEffect,
 } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
 import { asCursorPuts } from '../support/cursor-puts.ts';
 
 /** One message as stored. */

@@ -3,8 +3,7 @@
 // puts into a partition. The model follows the engine there, after it has checked that the choice is allowed.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { completed } from '@queen-ts/engine';
-import { readDependencies, readJobPage } from '@queen-ts/engine/internal';
+import { completed, readDependencies, readJobPage } from '@queen-ts/engine';
 import {
   checkTotals,
   dump,

@@ -2,7 +2,15 @@
 
 import { encodeUtf8, hash128, parseUuid, writeIdWords } from '@queen-ts/base';
 import type { HashKey, Id128 } from '@queen-ts/base';
-import { ACK_LEASE, ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '@queen-ts/protocol';
+import {
+  ACK_LEASE,
+  ANY_OFFSET,
+  ID_WORDS,
+  MINTED_TXN,
+  partitionColumn,
+  PUSH_GROUP,
+  PUSH_ITEM,
+} from '@queen-ts/protocol';
 import type {
   AckCommand,
   AckStatus,
@@ -14,7 +22,6 @@ import type {
   PushCommand,
   ReleaseCommand,
 } from '@queen-ts/protocol';
-import { ANY_OFFSET, partitionColumn } from '@queen-ts/protocol/internal';
 
 /** One pushed message. */
 export interface PlainPushItem {

@@ -3,8 +3,14 @@
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import { formatUuid } from '@queen-ts/base';
 import { PUSH_STATUS, ZERO_ID } from '@queen-ts/protocol';
-import type { Claim, Id128, Outcome, OutcomeOf, PopCommand } from '@queen-ts/protocol';
-import type { AckLeasesCommand } from '@queen-ts/protocol/internal';
+import type {
+  AckLeasesCommand,
+  Claim,
+  Id128,
+  Outcome,
+  OutcomeOf,
+  PopCommand,
+} from '@queen-ts/protocol';
 import { modelAck } from './ack.ts';
 import type { ModelAckVerdict } from './ack.ts';
 import { compareListing } from './compare-listing.ts';

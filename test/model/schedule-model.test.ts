@@ -1,8 +1,7 @@
 // A schedule against a naive model, which predicts each message and job while the definition changes.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { completed } from '@queen-ts/engine';
-import { readJobCounts } from '@queen-ts/engine/internal';
+import { completed, readJobCounts } from '@queen-ts/engine';
 import { dump, EngineDriver, restoredFrom } from '@queen-ts/engine/testing';
 import { SEALING } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';

@@ -2,8 +2,7 @@
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { Engine } from '@queen-ts/engine';
-import { QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
-import { commandKinds } from '@queen-ts/protocol/internal';
+import { commandKinds, QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
 import { expect, it, onTestFinished } from 'vitest';
 import { MIXED_EVENTS } from './mixed/scene.ts';
 import { replaceMethod } from './mutants/mutant.ts';

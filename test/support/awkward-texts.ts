@@ -4,11 +4,12 @@
 import {
   DEFAULT_PARTITION,
   DEFAULT_TENANT,
+  DELAYED_KEY_PREFIX,
   LOCKS_NAMESPACE,
   partitionIdText,
   QUEUE_MODE_GROUP,
+  scheduleTxn,
 } from '@queen-ts/protocol';
-import { DELAYED_KEY_PREFIX, scheduleTxn } from '@queen-ts/protocol/internal';
 
 const SEPARATORS = ['\0', '/', '.', ':', ' ', '#', '@', '\t', '\u001f'];
 

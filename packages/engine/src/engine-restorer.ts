@@ -3,7 +3,7 @@
 // state must never serve requests.
 
 import { assert, ByteReader, CodecError, InvariantError } from '@queen-ts/base';
-import type { Attachment } from '@queen-ts/base/internal';
+import type { Attachment } from '@queen-ts/base';
 import { readFeatureRecord } from './checkpoint/feature-records.ts';
 import { PartJoiner } from './checkpoint/piece-parts.ts';
 import { readState } from './checkpoint/state-record.ts';

@@ -2,11 +2,16 @@
 // (apply-ahead planning, ADR 0004); on every other node it applies the entries that carry them. It
 // owns no clock, no randomness and no I/O: time and ids come with the calls.
 
-import { assert, ByteWriter, CodecError, InvariantError } from '@queen-ts/base';
-import { unclearedBytes } from '@queen-ts/base/internal';
+import { assert, ByteWriter, CodecError, InvariantError, unclearedBytes } from '@queen-ts/base';
 import { DEFAULT_TENANT, EFFECT, writeOutcome } from '@queen-ts/protocol';
-import type { Command, Outcome, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type {
+  Calendar,
+  Command,
+  Outcome,
+  PopCommand,
+  ReceiptKey,
+  RequestId,
+} from '@queen-ts/protocol';
 import { FrozenState } from './checkpoint/frozen-state.ts';
 import type { CycleStart, EngineOptions, QueueLabels } from './engine-types.ts';
 import { FEATURES } from './features.ts';

@@ -1,8 +1,7 @@
 // One tenant or queue has a burst of background work or of large records, and the others are not held up.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { DEFAULT_TENANT, SEALING } from '@queen-ts/protocol';
-import { readWhere } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, readWhere, SEALING } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { Jobs } from './features/jobs/records/state.ts';
 import { delayedKey } from './features/timers/key.ts';

@@ -2,8 +2,7 @@
 // argument, and `serve` returns the long polls to wake. Call `serve` after every operation that may
 // have made messages deliverable.
 
-import { DeadlineHeap, encodeUtf8 } from '@queen-ts/base';
-import { shareOf } from '@queen-ts/base/internal';
+import { DeadlineHeap, encodeUtf8, shareOf } from '@queen-ts/base';
 import {
   DEFAULT_TENANT,
   EPHEMERAL_OUTCOMES,

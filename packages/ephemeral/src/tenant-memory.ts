@@ -1,6 +1,6 @@
 // One tenant's queues on a node, and the memory that they use.
 
-import { shareOf } from '@queen-ts/base/internal';
+import { shareOf } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { EphemeralPush } from '@queen-ts/protocol';
 import type { Contents, NodeParts } from './contents.ts';

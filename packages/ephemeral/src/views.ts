@@ -65,7 +65,7 @@ export function listingOf(store: EphemeralStore, access: Access | undefined): Ep
 }
 
 /** Builds a queue's row in a listing. */
-export function queueRowOf({ name, sent, contents, options }: EphemeralQueue): QueueRow {
+function queueRowOf({ name, sent, contents, options }: EphemeralQueue): QueueRow {
   return {
     queue: splitTenantKey(name).name,
     tier: sent === undefined ? 'implicit' : 'declared',

@@ -4,8 +4,8 @@
 // checkpoints. The interface is here with the other ports, so that storage and driver share one
 // definition.
 
-import { isError } from '@queen-ts/base/internal';
-import type { Attachment, AttachmentSource } from '@queen-ts/base/internal';
+import { isError } from '@queen-ts/base';
+import type { Attachment, AttachmentSource } from '@queen-ts/base';
 
 /** A checkpoint's metadata. */
 export interface CheckpointMeta {

@@ -1,6 +1,6 @@
-// The public entry point of @queen-ts/raft.
+// What the other workspaces use of @queen-ts/raft.
 
-export { CHECKPOINT_PIECE_BYTES_MAX } from './checkpoints.ts';
+export { CHECKPOINT_PIECE_BYTES_MAX, isOutOfFiles } from './checkpoints.ts';
 export type {
   CheckpointMeta,
   CheckpointStore,
@@ -9,32 +9,36 @@ export type {
   LoadedCheckpoint,
   LogPosition,
 } from './checkpoints.ts';
-export { describeMembership, describeMessage, describeReady, describeStatus } from './describe.ts';
+export { Core } from './core.ts';
 export { HistoryConflictError } from './history-conflict.ts';
+export { RaftLog } from './log.ts';
 export { decodeMembership, encodeMembership } from './membership-codec.ts';
-export { memberOf, MEMBER_COUNT_MAX, membershipOf, votersOf } from './membership.ts';
-export type { ChangeRefusal, Member, MemberRole, Membership } from './membership.ts';
-export type { MembershipChange } from './membership.ts';
+export {
+  MEMBER_COUNT_MAX,
+  memberOf,
+  MembershipHistory,
+  membershipOf,
+  votersOf,
+} from './membership.ts';
+export type { Member, MemberRole, Membership, MembershipChange } from './membership.ts';
 export { channelOf } from './messages.ts';
 export type {
   AppendMessage,
   AppendReply,
   Heartbeat,
-  HeartbeatReply,
-  IdentityConflict,
   Message,
   MessageHeader,
   SnapshotMessage,
   SnapshotMeta,
-  TimeoutNow,
-  VoteReply,
-  VoteRequest,
 } from './messages.ts';
+export type { RaftMirror } from './mirror.ts';
 export { toNodeId } from './node-id.ts';
 export type { NodeId } from './node-id.ts';
 export { RaftNode } from './node.ts';
-export type { RaftLimits, RaftNodeOptions } from './options.ts';
+export type { RaftNodeOptions } from './options.ts';
 export type {
+  ColdReader,
+  CompactedRecord,
   Entry,
   EntryType,
   HardState,
@@ -44,25 +48,20 @@ export type {
   PayloadRange,
 } from './ports.ts';
 export type {
-  PeerStatus,
   PersistToken,
   RaftStatus,
   ReadState,
   Ready,
-  Role,
   SnapshotRequest,
   SoftState,
 } from './ready.ts';
+export type { MembershipResult, TransferResult } from './results.ts';
+export type { ElectionCause } from './role-state.ts';
 export { SNAPSHOT_PIECE_BYTES_MAX } from './snapshots.ts';
 export type {
   IncomingSnapshot,
   OutgoingSnapshot,
+  RecordFilter,
   SnapshotDescription,
   SnapshotStore,
 } from './snapshots.ts';
-export type {
-  MembershipResult,
-  ProposeResult,
-  ReadIndexResult,
-  TransferResult,
-} from './results.ts';

@@ -1,7 +1,7 @@
 // What the consensus core and its driver need from storage. Implemented by packages/storage on
 // LevelDB and by the in-memory store behind ./testing; one contract suite runs against both.
 
-import type { MessageStore, StoredRange } from '@queen-ts/base/internal';
+import type { MessageStore, StoredRange } from '@queen-ts/base';
 import type { CompactedRecord, Entry } from './entry.ts';
 import type { NodeId } from './node-id.ts';
 

@@ -2,7 +2,7 @@
 // entries. It is a checkpoint plus its messages, streamed as pieces that only the two stores
 // interpret. The core sees only the last step, a `SnapshotMessage`.
 
-import type { IsLive } from '@queen-ts/base/internal';
+import type { IsLive } from '@queen-ts/base';
 import type { LogPosition } from './checkpoints.ts';
 
 /** The maximum size of one piece. */

@@ -1,18 +1,18 @@
 // What the routes share: the broker, the clock, ids, limits, budgets and counters of this node.
 
 import { UuidMinter } from '@queen-ts/base';
-import type { Clock, Rng } from '@queen-ts/base';
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller, Clock, Rng } from '@queen-ts/base';
 import type {
   BackupSource,
   Broker,
   ClusterAdmin,
   EphemeralAccess,
   EphemeralQueues,
+  IncrementSource,
+  ReportInternalError,
 } from '@queen-ts/cluster';
 import { AckItems, PushItems } from '@queen-ts/protocol';
 import type { Access } from '@queen-ts/protocol';
-import type { ReportInternalError } from '@queen-ts/cluster/internal';
 import type { Logger } from 'pino';
 import type { AccessSettings, Config } from './config/config.ts';
 import type { EncryptionSettings } from './config/encryption-settings.ts';
@@ -32,8 +32,7 @@ import { NewestKeys } from './security/receipts/newest-keys.ts';
 import { Receipts } from './security/receipts/receipts.ts';
 import type { KeyReader } from './security/receipts/receipts.ts';
 import type { SharedLimits } from './http/budgets/shared-limits.ts';
-import type { IncrementSource } from '@queen-ts/cluster/internal';
-import { readKeyTable } from '@queen-ts/engine/internal';
+import { readKeyTable } from '@queen-ts/engine';
 import type { WatchSource } from './http/watch/source.ts';
 import { WatchedPartitions } from './http/watch/watched-partitions.ts';
 import { UNSENT_BYTES_MAX, Watchers } from './http/watch/watchers.ts';

@@ -1,7 +1,7 @@
 // The one error type of this package. Every message is a single line that names the file or key and
 // ends with one remedy, because it is what an operator sees when a node refuses to start.
 
-import { isError } from '@queen-ts/base/internal';
+import { isError } from '@queen-ts/base';
 
 /** Stable names; callers switch on these, never on message text. */
 export type StorageErrorCode =

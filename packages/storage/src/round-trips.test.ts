@@ -1,6 +1,6 @@
 // Generated values through the codecs of stored bytes. Plain records are in log/record.test.ts.
 
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { ROW, RowList } from '@queen-ts/base';
 import { forAll, listOf, uint, UINT } from '@queen-ts/base/testing/generators';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

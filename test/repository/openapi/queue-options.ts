@@ -1,14 +1,14 @@
 // The table of queue options in the forms that the SDK, the command line, the console and the reference need.
 
-import { CONFIGURED_QUEUE_DEFAULTS } from '@queen-ts/protocol';
 import {
+  CONFIGURED_QUEUE_DEFAULTS,
   describeDefault,
   describeOption,
   describeOptionPlainly,
   offValueOf,
   PRESETS,
   QUEUE_OPTION_LIST,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 
 const UNUSED = QUEUE_OPTION_LIST.filter(({ section }) => section === 'unused');
 

@@ -3,13 +3,19 @@
 
 import { UuidMinter } from '@queen-ts/base';
 import type { NodeBroker } from '@queen-ts/cluster';
-import { needsLeader, readLinkSources, readWatched } from '@queen-ts/engine/internal';
-import type { WatchedPlace } from '@queen-ts/engine/internal';
+import { needsLeader, readLinkSources, readWatched } from '@queen-ts/engine';
+import type { WatchedPlace } from '@queen-ts/engine';
 import { ackCommand, popCommand, pushCommand } from '@queen-ts/engine/testing';
 import type { PushItem } from '@queen-ts/engine/testing';
-import { DEFAULT_TENANT, NO_OPENER, PUSH_STATUS } from '@queen-ts/protocol';
+import {
+  DEFAULT_TENANT,
+  NO_OPENER,
+  PUSH_STATUS,
+  renderEvents,
+  StoredMessages,
+  withLinkedMessages,
+} from '@queen-ts/protocol';
 import type { Access, Command, Outcome, PushCommand } from '@queen-ts/protocol';
-import { renderEvents, StoredMessages, withLinkedMessages } from '@queen-ts/protocol/internal';
 import { LINKED_QUEUE } from '../facts/ledger.ts';
 import type { PartitionFacts } from '../facts/ledger.ts';
 import { payloadWith } from '../facts/message-value.ts';

@@ -3,9 +3,8 @@
 
 import { UuidMinter } from '@queen-ts/base';
 import type { NodeBroker } from '@queen-ts/cluster';
-import type { EngineView, Read } from '@queen-ts/engine';
-import { laneBounds, readLane, topicOf } from '@queen-ts/engine/internal';
-import type { LaneRead } from '@queen-ts/engine/internal';
+import type { EngineView, LaneRead, Read } from '@queen-ts/engine';
+import { laneBounds, readLane, topicOf } from '@queen-ts/engine';
 import { recordsOf } from '@queen-ts/engine/testing';
 import type { CommandOf } from '@queen-ts/protocol';
 import type { Cluster } from '../nodes/cluster.ts';

@@ -1,7 +1,7 @@
 // An ack by lease with random exceptions, and what the invariants are told about its response.
 
-import { EXCEPTION_STATUS, partitionColumn } from '@queen-ts/protocol/internal';
-import type { LeaseException } from '@queen-ts/protocol/internal';
+import { EXCEPTION_STATUS, partitionColumn } from '@queen-ts/protocol';
+import type { LeaseException } from '@queen-ts/protocol';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { Dice } from '../world/dice.ts';
 import type { HeldClaim, Operation } from './operations.ts';

@@ -2,7 +2,7 @@
 // answer travels back or is lost. Errors of the broker and of the way look alike to most callers.
 
 import type { NodeBroker } from '@queen-ts/cluster';
-import { RepairPending } from '@queen-ts/cluster/internal';
+import { RepairPending } from '@queen-ts/cluster';
 import type { Outcome } from '@queen-ts/protocol';
 import type { Cluster } from '../nodes/cluster.ts';
 import { DiskError } from '../nodes/disk-error.ts';

@@ -2,7 +2,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { EphemeralQueues } from '@queen-ts/cluster';
-import { Cancellation } from '@queen-ts/cluster/internal';
+import { Cancellation } from '@queen-ts/cluster';
 import {
   BrokerError,
   EPHEMERAL_OUTCOMES,

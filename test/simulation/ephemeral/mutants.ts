@@ -1,6 +1,6 @@
 // Planted bugs of the ephemeral handover.
 
-import { EphemeralPeers, Handover } from '@queen-ts/cluster/internal';
+import { EphemeralPeers, Handover } from '@queen-ts/cluster';
 import type { EphemeralRequest } from '@queen-ts/cluster/testing';
 import { replaceMethod } from '../mutants/mutant.ts';
 import type { Mutant } from '../mutants/mutant.ts';

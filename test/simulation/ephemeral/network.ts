@@ -1,9 +1,8 @@
 // The in-memory peer transport on virtual time, with calls that are delayed, and connections that break during a call.
 
 import type { Clock } from '@queen-ts/base';
-import { PeerRequestError, TRANSPORT_LIMITS_DEFAULT } from '@queen-ts/cluster';
+import { CALL, decodeCall, PeerRequestError, TRANSPORT_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import type { PeerAddress, VersionRange } from '@queen-ts/cluster';
-import { CALL, decodeCall } from '@queen-ts/cluster/internal';
 import { MemoryNetwork } from '@queen-ts/cluster/testing';
 import type { EphemeralRequest } from '@queen-ts/cluster/testing';
 import type { NodeId } from '@queen-ts/raft';

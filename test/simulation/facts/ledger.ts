@@ -10,6 +10,7 @@ import {
   headersSizeAt,
   MINTED_TXN,
   payloadOf,
+  singleEffects,
 } from '@queen-ts/protocol';
 import type {
   AppendEffect,
@@ -19,7 +20,6 @@ import type {
   QueueOptions,
   QueuePutEffect,
 } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
 import { asCursorPuts } from '../../support/cursor-puts.ts';
 import { valueOf } from './message-value.ts';

@@ -1,7 +1,7 @@
 // Watches a running cluster and turns what it sees into facts: who leads, what is durable, what is
 // committed, what each node applied.
 
-import { TERM_STEP } from '@queen-ts/cluster/internal';
+import { TERM_STEP } from '@queen-ts/cluster';
 import { memberOf } from '@queen-ts/raft';
 import type { CheckpointMeta, Entry, Membership, Message, NodeId } from '@queen-ts/raft';
 import type { Facts } from '../invariants/invariant.ts';

@@ -1,13 +1,12 @@
 // I1: what is committed is durable on a majority of the voters' disks, whatever was acknowledged is
 // committed, and in the end it is on every member and has reached every group, or is a dead letter.
 
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { ROW, RowList } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
-import { collectRows } from '@queen-ts/engine/internal';
+import { collectRows } from '@queen-ts/engine';
 import { ErasureMarks, liveRanges } from '@queen-ts/engine/testing';
-import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import { EFFECT, EntryHeadReader, singleEffects } from '@queen-ts/protocol';
 import type { AppendEffect } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
 import type { Entry, Membership, Message } from '@queen-ts/raft';
 import { isMajority } from '../facts/memberships.ts';
 import type { Process } from '../nodes/process.ts';

@@ -1,10 +1,18 @@
 // What an invariant is: a property with a name that is told what happens, and speaks up when that
 // cannot be. Each implements only the hooks that it needs.
 
-import type { LaneRead, LaneRequest } from '@queen-ts/engine/internal';
+import type { LaneRead, LaneRequest } from '@queen-ts/engine';
 import type { LaneRecord } from '@queen-ts/engine/testing';
-import type { Command, Effect, Outcome, PopCommand } from '@queen-ts/protocol';
-import type { AckOutcome, PopOutcome, PushOutcome, TimerResult } from '@queen-ts/protocol';
+import type {
+  AckOutcome,
+  Command,
+  Effect,
+  Outcome,
+  PopCommand,
+  PopOutcome,
+  PushOutcome,
+  TimerResult,
+} from '@queen-ts/protocol';
 import type { CheckpointMeta, Entry, Message } from '@queen-ts/raft';
 import type { CommandFacts } from '../facts/commands.ts';
 import type { CommittedLog } from '../facts/committed-log.ts';

@@ -2,9 +2,8 @@
 // only what is committed, and a linearizable one sees all that was committed when it began.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { EFFECT } from '@queen-ts/protocol';
+import { EFFECT, laneOf } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
-import { laneOf } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
 import { valuesOf } from '../facts/ledger.ts';
 import { valueOf } from '../facts/message-value.ts';

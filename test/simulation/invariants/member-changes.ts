@@ -2,7 +2,7 @@
 // appends a membership only after one entry of its term and every earlier membership are committed,
 // and its voters differ from those before by one at most. So any two majorities have a node in common.
 
-import { TERM_STEP } from '@queen-ts/cluster/internal';
+import { TERM_STEP } from '@queen-ts/cluster';
 import { votersOf } from '@queen-ts/raft';
 import type { Entry, Membership, Message } from '@queen-ts/raft';
 import { membershipIn } from '../facts/memberships.ts';

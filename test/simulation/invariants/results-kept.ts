@@ -1,7 +1,6 @@
 // A job that a worker completes with a result keeps it, however full the state budget is.
 
-import { completed } from '@queen-ts/engine';
-import { readJobsById } from '@queen-ts/engine/internal';
+import { completed, readJobsById } from '@queen-ts/engine';
 import type { Entry } from '@queen-ts/raft';
 import type { Facts, Invariant } from './invariant.ts';
 

@@ -1,9 +1,8 @@
 // The job that a submit was acknowledged with is run, or a command removes it that had not ended before the submit
 // began. That no job stays open is part of liveness. The check reads records as a client does, so it knows no format.
 
-import { completed } from '@queen-ts/engine';
-import { readJobsById } from '@queen-ts/engine/internal';
-import type { JobState } from '@queen-ts/protocol/internal';
+import { completed, readJobsById } from '@queen-ts/engine';
+import type { JobState } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
 import { isOpenState } from '../mixed/scene.ts';
 import type { JobItem } from '../neighbours/user.ts';

@@ -1,13 +1,11 @@
 // Scripts that read messages: workers of ordered groups, and watchers.
 
-import { needsLeader, readWatched } from '@queen-ts/engine/internal';
-import type { WatchedPlace } from '@queen-ts/engine/internal';
+import { needsLeader, readWatched } from '@queen-ts/engine';
+import type { WatchedPlace } from '@queen-ts/engine';
 import { ackCommand, popCommand } from '@queen-ts/engine/testing';
 import type { AckItem, PopFields } from '@queen-ts/engine/testing';
-import { NO_OPENER } from '@queen-ts/protocol';
-import { isMarked } from '@queen-ts/protocol/internal';
+import { isMarked, NO_OPENER, renderEvents } from '@queen-ts/protocol';
 import type { Access, Outcome, PopOutcome } from '@queen-ts/protocol';
-import { renderEvents } from '@queen-ts/protocol/internal';
 import { leaseText } from '../facts/ledger.ts';
 import { Watches } from '../invariants/entities.ts';
 import { GROUP, read, REJECTED, resultOf, submit } from './scene.ts';

@@ -1,6 +1,6 @@
 // Scripts that submit and change jobs, and the properties of their records. The ordinary workers run them.
 
-import { readJobsById } from '@queen-ts/engine/internal';
+import { readJobsById } from '@queen-ts/engine';
 import {
   decodeJob,
   decodeChange,
@@ -11,9 +11,8 @@ import {
   splitSideKey,
 } from '@queen-ts/engine/testing';
 import type { Job } from '@queen-ts/engine/testing';
-import { EFFECT } from '@queen-ts/protocol';
+import { EFFECT, jobIdIn } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
-import { jobIdIn } from '@queen-ts/protocol/internal';
 import { FOLLOWED_KEY, MixedPipelines, PIPELINES } from './pipelines.ts';
 import { GROUP, isOpenState, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';

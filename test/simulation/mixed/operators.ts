@@ -1,8 +1,7 @@
 // The scripts of a tenant's operator: options and routes, removals, and repairs.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { readDeadLetters } from '@queen-ts/engine';
-import { findEntity, readCopyHolders, readSharedHolders } from '@queen-ts/engine/internal';
+import { findEntity, readCopyHolders, readDeadLetters, readSharedHolders } from '@queen-ts/engine';
 import { popCommand, setModeCommand } from '@queen-ts/engine/testing';
 import { CONSUMPTION, SEALING } from '@queen-ts/protocol';
 import type { Command, ConfigureCommand, QueueOptionsPatch } from '@queen-ts/protocol';

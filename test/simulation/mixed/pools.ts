@@ -2,8 +2,14 @@
 
 import { splitTableKey } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
-import type { Command, CursorPutEffect, Effect } from '@queen-ts/protocol';
-import type { KeyOverride, Pause, PoolDefinition } from '@queen-ts/protocol/internal';
+import type {
+  Command,
+  CursorPutEffect,
+  Effect,
+  KeyOverride,
+  Pause,
+  PoolDefinition,
+} from '@queen-ts/protocol';
 import { leaseText } from '../facts/ledger.ts';
 import type { PartitionFacts } from '../facts/ledger.ts';
 import { ENTITIES, GROUP, QUEUES, submit, TENANT } from './scene.ts';

@@ -1,11 +1,16 @@
 // Scripts that store messages: pushes, conditional appends and their repeats, links, delays and timers.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { readLinkSources, withOriginals } from '@queen-ts/engine/internal';
+import { readLinkSources, withOriginals } from '@queen-ts/engine';
 import type { PushItem } from '@queen-ts/engine/testing';
-import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import {
+  ANY_OFFSET,
+  PUSH_STATUS,
+  SEALING,
+  StoredMessages,
+  withLinkedMessages,
+} from '@queen-ts/protocol';
 import type { Access, Outcome, ScheduleOperation } from '@queen-ts/protocol';
-import { ANY_OFFSET, StoredMessages, withLinkedMessages } from '@queen-ts/protocol/internal';
 import type { PartitionFacts } from '../facts/ledger.ts';
 import { GROUP, read, SOURCES, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';

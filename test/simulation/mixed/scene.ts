@@ -6,8 +6,14 @@ import type { EngineView, Read } from '@queen-ts/engine';
 import { pushCommand } from '@queen-ts/engine/testing';
 import type { PushItem } from '@queen-ts/engine/testing';
 import { BrokerError, SEALING } from '@queen-ts/protocol';
-import type { Access, Command, Outcome, PayloadReader, PushCommand } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type {
+  Access,
+  Calendar,
+  Command,
+  Outcome,
+  PayloadReader,
+  PushCommand,
+} from '@queen-ts/protocol';
 import type { HandoutFacts } from '../facts/handouts.ts';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
 import type { Ledger, PartitionFacts } from '../facts/ledger.ts';

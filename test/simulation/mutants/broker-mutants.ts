@@ -1,7 +1,7 @@
 // Planted bugs of the driver and of the engine.
 
-import { CheckpointJob, InFlight, LeaderClock, LogTime, Replica } from '@queen-ts/cluster/internal';
-import type { InFlightEntry } from '@queen-ts/cluster/internal';
+import { CheckpointJob, InFlight, LeaderClock, LogTime, Replica } from '@queen-ts/cluster';
+import type { InFlightEntry } from '@queen-ts/cluster';
 import { Engine, EngineRestorer } from '@queen-ts/engine';
 import type { Outcome } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';

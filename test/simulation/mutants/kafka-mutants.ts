@@ -3,9 +3,8 @@
 import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { Engine } from '@queen-ts/engine';
 import { PlanContext } from '@queen-ts/engine/testing';
-import type { Effect } from '@queen-ts/protocol';
-import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
-import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
+import type { Effect, KafkaOwnershipRow } from '@queen-ts/protocol';
+import { KAFKA_ROWS } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
 

@@ -1,6 +1,6 @@
 // Planted bugs of lanes.
 
-import { LocalBroker } from '@queen-ts/cluster/internal';
+import { LocalBroker } from '@queen-ts/cluster';
 import { EngineRestorer } from '@queen-ts/engine';
 import type { Engine } from '@queen-ts/engine';
 import type { Mutant } from './mutant.ts';

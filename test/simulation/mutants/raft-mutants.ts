@@ -1,8 +1,7 @@
 // Planted bugs of the consensus core.
 
-import { RaftNode, votersOf } from '@queen-ts/raft';
+import { Core, MembershipHistory, RaftLog, RaftNode, votersOf } from '@queen-ts/raft';
 import type { Entry, PersistToken, Ready, ReadState } from '@queen-ts/raft';
-import { Core, MembershipHistory, RaftLog } from '@queen-ts/raft/internal';
 import type { Mutant } from './mutant.ts';
 import { replaceGetter, replaceMethod } from './mutant.ts';
 

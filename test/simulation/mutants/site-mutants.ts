@@ -1,6 +1,6 @@
 // Planted bugs of the standby.
 
-import { LocalBroker, Mirror } from '@queen-ts/cluster/internal';
+import { LocalBroker, Mirror } from '@queen-ts/cluster';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
 

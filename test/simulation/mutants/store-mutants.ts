@@ -1,7 +1,7 @@
 // Planted bugs of the message store, and of its segments in a snapshot.
 
-import { FAMILY, ROW } from '@queen-ts/base/internal';
-import type { IsLive, StoreHost } from '@queen-ts/base/internal';
+import { FAMILY, ROW } from '@queen-ts/base';
+import type { IsLive, StoreHost } from '@queen-ts/base';
 import { MemorySegments, SegmentStore } from '@queen-ts/storage/testing';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';

@@ -1,10 +1,9 @@
 // The noisy user: full requests in long bursts, often with values at their limits, until the budgets are full. Each
 // run leaves out some features and favours two, so that one feature gets a whole budget in some runs.
 
-import { findEntity } from '@queen-ts/engine/internal';
+import { findEntity } from '@queen-ts/engine';
 import { setModeCommand } from '@queen-ts/engine/testing';
-import type { Access, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
-import type { JobState } from '@queen-ts/protocol/internal';
+import type { Access, Command, JobState, Outcome, PopOutcome } from '@queen-ts/protocol';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
 import type { ResultsKept } from '../invariants/results-kept.ts';
 import type { SubmitsRun } from '../invariants/submits-run.ts';

@@ -5,8 +5,7 @@ import { BROKER_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import type { BrokerLimits } from '@queen-ts/cluster';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { EngineLimits } from '@queen-ts/engine';
-import { KV_LIMITS, TIMER_LIMITS_DEFAULT } from '@queen-ts/protocol';
-import { JOB_LIMITS } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS, KV_LIMITS, TIMER_LIMITS_DEFAULT } from '@queen-ts/protocol';
 
 /** A limit on a number of rows is divided by the first, one on the size of a value by the second, and a sum by both. */
 const ROWS_DIVISOR = 20;

@@ -3,9 +3,8 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import { ackCommand, jobsCommand, popCommand, settleCommand } from '@queen-ts/engine/testing';
 import type { PopFields } from '@queen-ts/engine/testing';
-import { SEALING } from '@queen-ts/protocol';
+import { jobIdIn, SEALING } from '@queen-ts/protocol';
 import type { Access, AckCommand, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
-import { jobIdIn } from '@queen-ts/protocol/internal';
 import { receiptsOf } from '../clients/sharer.ts';
 import type { SubmitsRun } from '../invariants/submits-run.ts';
 import { FILTERS } from '../mixed/consumers.ts';

@@ -3,7 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { CheckpointMeta, Entry, HardState } from '@queen-ts/raft';
-import type { MirrorFile } from '@queen-ts/storage/internal';
+import type { MirrorFile } from '@queen-ts/storage';
 import { systemError } from '@queen-ts/storage/testing';
 import type { FileOperation, MemorySegments } from '@queen-ts/storage/testing';
 import type { Dice } from '../world/dice.ts';

@@ -2,7 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { Entry, LogStore } from '@queen-ts/raft';
-import type { StoredRange } from '@queen-ts/base/internal';
+import type { StoredRange } from '@queen-ts/base';
 import type { SegmentStore, SourceRecords } from '@queen-ts/storage/testing';
 import type { World } from '../world/world.ts';
 import { openStore } from './message-store.ts';

@@ -1,7 +1,7 @@
 // The product's message store on the disk of one process.
 
-import { RepairPending } from '@queen-ts/cluster/internal';
-import type { Repairs } from '@queen-ts/storage/internal';
+import { RepairPending } from '@queen-ts/cluster';
+import type { Repairs } from '@queen-ts/storage';
 import { FailureLatch, inlineRunner, SegmentStore } from '@queen-ts/storage/testing';
 import type { SourceRecords } from '@queen-ts/storage/testing';
 import type { World } from '../world/world.ts';

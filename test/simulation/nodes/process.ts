@@ -5,7 +5,7 @@ import { parseUuid } from '@queen-ts/base';
 import { openBroker } from '@queen-ts/cluster';
 import type { ClusterOptions, NodeBroker, Scheduler } from '@queen-ts/cluster';
 import type { Entry, LogStore, Message, NodeId } from '@queen-ts/raft';
-import type { Standby } from '@queen-ts/server/internal';
+import type { Standby } from '@queen-ts/server';
 import { supportedVersion } from '../faults/rolling-upgrade.ts';
 import type { World } from '../world/world.ts';
 import { SimCheckpointStore } from './checkpoints.ts';

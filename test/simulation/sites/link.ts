@@ -1,11 +1,11 @@
 // Seeds the nodes of a standby and runs the product's `Standby` in each. It stands in for the HTTP between the sites.
 
 import { formatUuid } from '@queen-ts/base';
-import { BackupSource, HoldWriter, IncrementSource } from '@queen-ts/cluster/internal';
-import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
+import { BackupSource, HoldWriter, IncrementSource } from '@queen-ts/cluster';
+import { LINK_HOLD_PREFIX } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
-import { SourceError, Standby } from '@queen-ts/server/internal';
+import { SourceError, Standby } from '@queen-ts/server';
 import { SimLogStore } from '../nodes/log-store.ts';
 import { Process } from '../nodes/process.ts';
 import type { SimNode } from '../nodes/sim-node.ts';

@@ -1,7 +1,7 @@
 // Runs `standby switch` or `standby promote`, never with force, until it succeeds.
 
 import { formatUuid } from '@queen-ts/base';
-import { CliError, switchSites } from '@queen-ts/cli/internal';
+import { CliError, switchSites } from '@queen-ts/cli';
 import { QueenError } from '@queen-ts/client';
 import type { Link } from './link.ts';
 import { linkOf, submit } from './site.ts';

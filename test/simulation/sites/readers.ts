@@ -9,10 +9,9 @@ import {
   readLane,
   readWatched,
   topicOf,
-} from '@queen-ts/engine/internal';
+} from '@queen-ts/engine';
 import { recordsOf } from '@queen-ts/engine/testing';
-import { BrokerError, NO_OPENER } from '@queen-ts/protocol';
-import { renderEvents } from '@queen-ts/protocol/internal';
+import { BrokerError, NO_OPENER, renderEvents } from '@queen-ts/protocol';
 import type { Serve } from './site.ts';
 
 export const PLACE = { queue: 'events', partition: 'p' } as const;

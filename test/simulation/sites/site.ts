@@ -3,7 +3,7 @@
 import type { NodeBroker } from '@queen-ts/cluster';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Command } from '@queen-ts/protocol';
-import { linkStatusOf } from '@queen-ts/server/internal';
+import { linkStatusOf } from '@queen-ts/server';
 import { ClientPort, isRetryable } from '../clients/port.ts';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { Process } from '../nodes/process.ts';

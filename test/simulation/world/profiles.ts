@@ -2,7 +2,7 @@
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import { CLUSTER_VERSION_MIN, DEFAULT_TENANT } from '@queen-ts/protocol';
-import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
+import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage';
 import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
 import { ephemeralSettings } from '../ephemeral/settings.ts';
 import { Dice } from './dice.ts';

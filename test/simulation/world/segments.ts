@@ -1,7 +1,7 @@
 // The message store in a simulation: segments so small, and moves so early, that most reads come from them.
 
-import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
-import type { StoreLimits } from '@queen-ts/storage/internal';
+import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage';
+import type { StoreLimits } from '@queen-ts/storage';
 import type { Dice } from './dice.ts';
 import type { LogProfile, Profile } from './profile.ts';
 

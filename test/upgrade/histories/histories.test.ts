@@ -5,11 +5,22 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteReader, parseUuid } from '@queen-ts/base';
-import { completed, Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
-import { readLinkSources } from '@queen-ts/engine/internal';
+import {
+  completed,
+  Engine,
+  ENGINE_LIMITS_DEFAULT,
+  EngineRestorer,
+  readLinkSources,
+} from '@queen-ts/engine';
 import { dump, findLinked, MemoryPayloads, pushCommand } from '@queen-ts/engine/testing';
-import { BlockReader, EFFECT, EntryHeadReader, FEATURE_KINDS } from '@queen-ts/protocol';
-import { KAFKA_ROWS, StoredMessages } from '@queen-ts/protocol/internal';
+import {
+  BlockReader,
+  EFFECT,
+  EntryHeadReader,
+  FEATURE_KINDS,
+  KAFKA_ROWS,
+  StoredMessages,
+} from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { parseHistory } from './history-file.ts';
 import type { History } from './history-file.ts';
@@ -65,7 +76,6 @@ describe.each(NAMES)('%s', (name) => {
     expect(dump(engines[1])).toEqual(dump(engines[0]));
   });
 });
-
 
 it('the keys of links, which no dump shows, are found in a checkpoint and in the log after it', () => {
   const history = readHistory('cluster-version-6-links.history');

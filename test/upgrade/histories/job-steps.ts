@@ -3,7 +3,7 @@
 import { jobsCommand, setMode } from '@queen-ts/engine/testing';
 import type { EngineDriver } from '@queen-ts/engine/testing';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import type { JobStep } from '@queen-ts/protocol/internal';
+import type { JobStep } from '@queen-ts/protocol';
 import { plan } from './feature-steps.ts';
 
 export function fillJobs(driver: EngineDriver): void {

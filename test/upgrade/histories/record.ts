@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRng } from '@queen-ts/base';
 import { CLUSTER_VERSION_MAX, CONSUMPTION, SEALING } from '@queen-ts/protocol';
-import type { KeyChange } from '@queen-ts/protocol/internal';
+import type { KeyChange } from '@queen-ts/protocol';
 import { EngineDriver, pushCommand, setMode, settle } from '@queen-ts/engine/testing';
 import type { AckItem, Popped } from '@queen-ts/engine/testing';
 import { link } from '../../model/link.ts';

@@ -6,10 +6,10 @@ import {
   DEFAULT_TENANT,
   HEADER_LIMITS_DEFAULT,
   parsePush,
+  parseSchedule,
   SEALING,
   TIMER_LIMITS_DEFAULT,
 } from '@queen-ts/protocol';
-import { parseSchedule } from '@queen-ts/protocol/internal';
 import { plan } from './feature-steps.ts';
 
 /** Leaves a schedule that will fire, a paused one and one of jobs, and deletes another. */

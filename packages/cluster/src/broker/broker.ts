@@ -1,8 +1,9 @@
 // The broker's interface to the HTTP edge. It takes commands and returns their outcomes once
 // everything that they depend on is durable on a quorum. It knows nothing of HTTP.
 
-import type { Caller, StoredBlocks } from '@queen-ts/base/internal';
+import type { Caller, StoredBlocks } from '@queen-ts/base';
 import type {
+  Calendar,
   Command,
   Id128,
   Outcome,
@@ -13,10 +14,8 @@ import type {
   ReleaseCommand,
   RequestId,
 } from '@queen-ts/protocol';
-import type { ColdReader } from '@queen-ts/raft/internal';
-import type { Calendar } from '@queen-ts/protocol/internal';
-import type { EngineView, Read } from '@queen-ts/engine';
-import type { LaneMark, SetAside, Site, TopicView } from '@queen-ts/engine/internal';
+import type { ColdReader } from '@queen-ts/raft';
+import type { EngineView, LaneMark, Read, SetAside, Site, TopicView } from '@queen-ts/engine';
 import type { CheckpointStatus } from '../checkpoint/checkpoint-job.ts';
 import type { LogUpkeepCounters } from '../log-upkeep/log-upkeep.ts';
 import type { PopTimesView } from '../planning/pop-times.ts';

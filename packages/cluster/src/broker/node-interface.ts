@@ -1,8 +1,7 @@
 // The broker methods that only the node itself uses: for Raft messages, forwarded requests and
 // cluster changes.
 
-import type { Id128 } from '@queen-ts/base';
-import type { Pacer } from '@queen-ts/base/internal';
+import type { Id128, Pacer } from '@queen-ts/base';
 import type { ClusterIdentity } from '@queen-ts/engine';
 import type {
   LogStore,

@@ -1,10 +1,9 @@
 // One request, from its arrival to its response.
 
 import { assert } from '@queen-ts/base';
-import type { Caller } from '@queen-ts/base/internal';
-import { payloadBytesOf, ZERO_ID } from '@queen-ts/protocol';
+import type { Caller } from '@queen-ts/base';
+import { callerOfAccess, payloadBytesOf, ZERO_ID } from '@queen-ts/protocol';
 import type { Command, Id128, Outcome, PopCommand, RequestId } from '@queen-ts/protocol';
-import { callerOfAccess } from '@queen-ts/protocol/internal';
 import { inDoubt } from './refusals.ts';
 
 /** Fixed cost that a queued command is charged on top of its body, in bytes. */

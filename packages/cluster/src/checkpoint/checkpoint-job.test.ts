@@ -1,6 +1,6 @@
 // When a checkpoint is begun, when it may be finished, and what ends it.
 
-import { Pacer } from '@queen-ts/base/internal';
+import { Pacer } from '@queen-ts/base';
 import { ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
 import { EngineDriver } from '@queen-ts/engine/testing';
 import { MemoryCheckpointStore } from '@queen-ts/raft/testing';

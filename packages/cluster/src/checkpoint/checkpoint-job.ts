@@ -3,11 +3,10 @@
 // the commit index, so a checkpoint is finished and becomes visible only once its index commits
 // under the same leadership.
 
-import type { Clock } from '@queen-ts/base';
-import type { PacedTask, Pacer } from '@queen-ts/base/internal';
+import type { Clock, PacedTask, Pacer } from '@queen-ts/base';
 import type { Engine, FrozenState } from '@queen-ts/engine';
 import type { CheckpointStore, CheckpointWriter, Entry } from '@queen-ts/raft';
-import { isOutOfFiles } from '@queen-ts/raft/internal';
+import { isOutOfFiles } from '@queen-ts/raft';
 import type { BrokerLimits } from '../limits.ts';
 import type { Scheduler } from '../node/scheduler.ts';
 import { CheckpointRetries } from './checkpoint-retries.ts';

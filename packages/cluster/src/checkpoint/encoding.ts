@@ -1,8 +1,7 @@
 // Encodes a frozen state in slices of bounded time. With an encoder, the core thread only copies rows.
 
 import type { Clock } from '@queen-ts/base';
-import type { FrozenState } from '@queen-ts/engine';
-import type { RowBatch } from '@queen-ts/engine/internal';
+import type { FrozenState, RowBatch } from '@queen-ts/engine';
 
 /** Encodes the batches of one checkpoint on another thread. */
 export interface BatchEncoder {

@@ -4,6 +4,7 @@
 import type { Clock, Rng } from '@queen-ts/base';
 import { depthOf, listingOf, MessageIdReader, PushRate } from '@queen-ts/ephemeral';
 import type {
+  Allowance,
   Batch,
   DepthView,
   EphemeralListing,
@@ -11,7 +12,6 @@ import type {
   StoreLimits,
   Watch,
 } from '@queen-ts/ephemeral';
-import type { Allowance } from '@queen-ts/ephemeral/internal';
 import {
   BrokerError,
   DEFAULT_PARTITION,

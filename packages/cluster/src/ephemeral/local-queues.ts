@@ -4,6 +4,7 @@ import type { Clock } from '@queen-ts/base';
 import type { EphemeralDeclarations } from '@queen-ts/engine';
 import { EphemeralStore } from '@queen-ts/ephemeral';
 import type {
+  Allowance,
   Batch,
   PopProblem,
   PushProblem,
@@ -11,7 +12,6 @@ import type {
   StoreLimits,
   Watch,
 } from '@queen-ts/ephemeral';
-import type { Allowance } from '@queen-ts/ephemeral/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type {
   EphemeralAck,

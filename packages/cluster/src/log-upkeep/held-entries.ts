@@ -2,7 +2,7 @@
 // erasure (ADR 0078).
 
 import type { Clock } from '@queen-ts/base';
-import { LogHolds } from '@queen-ts/engine/internal';
+import { LogHolds } from '@queen-ts/engine';
 import type { LogStore } from '@queen-ts/raft';
 import type { ReplicaView } from '../replication/replica.ts';
 import { CommitHistory } from './commit-history.ts';

@@ -1,8 +1,7 @@
 // Log maintenance: it compacts the log, runs the message store, and
 // sends snapshots to members that are too far behind for the log.
 
-import type { Rng } from '@queen-ts/base';
-import type { MessageStore, StoreHost, StoreStatus } from '@queen-ts/base/internal';
+import type { MessageStore, Rng, StoreHost, StoreStatus } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
 import type {
   Entry,

@@ -3,8 +3,7 @@
 // still get through.
 
 import { CodecError, InvariantError } from '@queen-ts/base';
-import type { Clock, Rng } from '@queen-ts/base';
-import type { Pacer } from '@queen-ts/base/internal';
+import type { Clock, Pacer, Rng } from '@queen-ts/base';
 import type { NodeId, OutgoingSnapshot, SnapshotRequest, SnapshotStore } from '@queen-ts/raft';
 import type { Scheduler } from '../node/scheduler.ts';
 import type { VersionGate } from '../node/version-gate.ts';

@@ -1,8 +1,7 @@
 // What the message store's background work gets from its node: the state's judgement of stored data, and checkpoints.
 
-import type { Clock } from '@queen-ts/base';
-import type { Judge, Pacer, StoreHost } from '@queen-ts/base/internal';
-import { collectRows, queueOfSeries, rowTestFor } from '@queen-ts/engine/internal';
+import type { Clock, Judge, Pacer, StoreHost } from '@queen-ts/base';
+import { collectRows, queueOfSeries, rowTestFor } from '@queen-ts/engine';
 import type { CheckpointStore, RaftNode } from '@queen-ts/raft';
 import type { ReportInternalError } from '../node/internal-errors.ts';
 import type { Lifecycle } from '../node/lifecycle.ts';

@@ -1,9 +1,9 @@
 // Limits the bytes of this node's requests that are in flight to the leader. Each priority has its own
 // budget, so that a backlog of pushes leaves room for acks.
 
-import { Shares } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
-import type { Priority } from '@queen-ts/protocol/internal';
+import { Shares } from '@queen-ts/base';
+import type { Caller } from '@queen-ts/base';
+import type { Priority } from '@queen-ts/protocol';
 import { queueFull } from '../broker/refusals.ts';
 
 /** The budget of each priority, in bytes. A single larger request is still admitted. */

@@ -2,27 +2,22 @@
 // the leader otherwise. A request keeps its ids across attempts, so a leader change never applies
 // it twice.
 
-import { UuidMinter } from '@queen-ts/base';
-import type { Clock, Rng } from '@queen-ts/base';
-import { BusyMap } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
-import type { EngineView, Read } from '@queen-ts/engine';
-import type { TopicView } from '@queen-ts/engine/internal';
-import { clusterVersionOf } from '@queen-ts/protocol';
+import { BusyMap, UuidMinter } from '@queen-ts/base';
+import type { Caller, Clock, Rng } from '@queen-ts/base';
+import type { EngineView, Read, TopicView } from '@queen-ts/engine';
+import { callerOfAccess, clusterVersionOf, priorityOf } from '@queen-ts/protocol';
 import type {
+  Calendar,
   Command,
   Id128,
   Outcome,
   PayloadReader,
   PopCommand,
   PopOutcome,
+  Priority,
   ReceiptKey,
   Subscription,
 } from '@queen-ts/protocol';
-import { priorityOf } from '@queen-ts/protocol/internal';
-import type { Priority } from '@queen-ts/protocol/internal';
-import { callerOfAccess } from '@queen-ts/protocol/internal';
-import type { Calendar } from '@queen-ts/protocol/internal';
 import type { NodeId } from '@queen-ts/raft';
 import type {
   Broker,

@@ -1,7 +1,7 @@
 // Identifies entries of a node's log by content, for the comparison in history-check.ts.
 
 import { crc32 } from '@node-rs/crc32';
-import type { HeadMark } from '@queen-ts/base/internal';
+import type { HeadMark } from '@queen-ts/base';
 import type { LogStore, RaftStatus } from '@queen-ts/raft';
 
 /** The most entries read in one search for a command. */

@@ -3,7 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { BlockAddress, PayloadReader, PopOutcome } from '@queen-ts/protocol';
-import { isSameBlock } from '@queen-ts/protocol/internal';
+import { isSameBlock } from '@queen-ts/protocol';
 
 /** One block, addressed as in {@link BlockAddress}. */
 interface FetchedBlock {

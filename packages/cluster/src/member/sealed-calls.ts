@@ -1,7 +1,7 @@
 // Encrypts a forwarded command and its outcome as a whole, if they concern an encrypted job. The node that receives an
 // ack cannot seal its result for storage, because only the leader knows the job.
 
-import { mustSealCommand, peerCipher } from '@queen-ts/engine/internal';
+import { mustSealCommand, peerCipher } from '@queen-ts/engine';
 import { NO_OPENER } from '@queen-ts/protocol';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import type { SubmitCall } from '../transport/calls/peer-calls.ts';

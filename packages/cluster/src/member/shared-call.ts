@@ -1,7 +1,6 @@
 // Lets a follower's worker thread encode a push for the leader, so that the core thread neither encodes nor copies it.
 
-import type { Rng } from '@queen-ts/base';
-import type { SharedRing } from '@queen-ts/base/internal';
+import type { Rng, SharedRing } from '@queen-ts/base';
 import type { PushCommand, RequestId } from '@queen-ts/protocol';
 import { CALL, decodeCall, encodeCall } from '../transport/calls/peer-calls.ts';
 import type { SubmitCall } from '../transport/calls/peer-calls.ts';

@@ -1,6 +1,6 @@
 // Internal errors: unexpected exceptions that cost a request or a background item, but not the node (ADR 0068).
 
-import { isError } from '@queen-ts/base/internal';
+import { isError } from '@queen-ts/base';
 import type { Scheduler } from './scheduler.ts';
 
 /** An unexpected exception that the node survives. */

@@ -1,11 +1,16 @@
 // One node's broker: the `NodeBroker` interface, implemented by the parts of its loop (node-loop.ts).
 
-import type { Pacer } from '@queen-ts/base/internal';
+import type { Pacer } from '@queen-ts/base';
 import { assert } from '@queen-ts/base';
-import type { ClusterIdentity, EngineView, Read } from '@queen-ts/engine';
-import type { TopicView } from '@queen-ts/engine/internal';
-import type { Id128, Outcome, PayloadReader, PopCommand, ReceiptKey } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { ClusterIdentity, EngineView, Read, TopicView } from '@queen-ts/engine';
+import type {
+  Calendar,
+  Id128,
+  Outcome,
+  PayloadReader,
+  PopCommand,
+  ReceiptKey,
+} from '@queen-ts/protocol';
 import type {
   LogStore,
   MembershipChange,

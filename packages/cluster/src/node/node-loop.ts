@@ -2,11 +2,12 @@
 // them. Everything here runs on one thread, and no await separates a read of shared state from the
 // write that depends on it.
 
-import { Pacer } from '@queen-ts/base/internal';
+import { Pacer } from '@queen-ts/base';
 import type { ClusterIdentity, EngineView } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import { votersOf } from '@queen-ts/raft';
 import type {
+  ElectionCause,
   Entry,
   NodeId,
   ReadState,
@@ -14,7 +15,6 @@ import type {
   SnapshotRequest,
   SoftState,
 } from '@queen-ts/raft';
-import type { ElectionCause } from '@queen-ts/raft/internal';
 import { nodeFailed, nodeStopping } from '../broker/refusals.ts';
 import type { CheckpointJobStart } from '../checkpoint/checkpoint-job.ts';
 import { PlanLoop } from '../planning/plan-loop.ts';

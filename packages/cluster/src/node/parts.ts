@@ -1,7 +1,6 @@
 // What a node is built from, and what all its parts share.
 
-import type { Clock, Id128, Rng } from '@queen-ts/base';
-import type { Pacer } from '@queen-ts/base/internal';
+import type { Clock, Id128, Pacer, Rng } from '@queen-ts/base';
 import type { ClusterIdentity, Engine } from '@queen-ts/engine';
 import type { CheckpointStore } from '@queen-ts/raft';
 import type { CheckpointJobParts } from '../checkpoint/checkpoint-job.ts';

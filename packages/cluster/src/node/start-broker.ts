@@ -1,7 +1,6 @@
 // Builds a node's broker from its parts and replays the log into its state.
 
-import type { Clock, Rng } from '@queen-ts/base';
-import type { SharedRing } from '@queen-ts/base/internal';
+import type { Clock, Rng, SharedRing } from '@queen-ts/base';
 import { Engine } from '@queen-ts/engine';
 import type { PayloadReader } from '@queen-ts/protocol';
 import type { ClusterIdentity, DedupMemory, EngineLimits, EngineOptions } from '@queen-ts/engine';

@@ -3,11 +3,10 @@
 // each caller has a share of the capacity, and callers take turns. Large commands that store messages wait in a
 // lane of their own, so that small ones can pass them. So do the pops that stand in for long polls, which are planned last.
 
-import { Fifo } from '@queen-ts/base';
-import { Shares } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
-import { priorityOf } from '@queen-ts/protocol/internal';
-import type { Priority } from '@queen-ts/protocol/internal';
+import { Fifo, Shares } from '@queen-ts/base';
+import type { Caller } from '@queen-ts/base';
+import { priorityOf } from '@queen-ts/protocol';
+import type { Priority } from '@queen-ts/protocol';
 import type { Request } from '../broker/request.ts';
 import { CallerLine } from './caller-line.ts';
 

@@ -2,9 +2,8 @@
 // item that threw, fails or sets aside only that, and returns the cycle's other requests for another attempt.
 
 import { encodeUtf8, hash32 } from '@queen-ts/base';
-import type { Engine } from '@queen-ts/engine';
-import { describeWork, Quarantine } from '@queen-ts/engine/internal';
-import type { WorkPath } from '@queen-ts/engine/internal';
+import type { Engine, WorkPath } from '@queen-ts/engine';
+import { describeWork, Quarantine } from '@queen-ts/engine';
 import { namedQueuesOf } from '@queen-ts/protocol';
 import type { Command, Outcome } from '@queen-ts/protocol';
 import {

@@ -1,10 +1,9 @@
 // Entries that this node has planned but that are not committed yet, with the responses that wait
 // for them. A response is released by (term, index), never by index alone (I14).
 
-import { assert } from '@queen-ts/base';
+import { assert, unshared } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
-import { unshared } from '@queen-ts/base/internal';
-import type { StoredBlocks, StoredRange } from '@queen-ts/base/internal';
+import type { StoredBlocks, StoredRange } from '@queen-ts/base';
 import type { LogStore } from '@queen-ts/raft';
 import type { PopPayloads } from '../broker/broker.ts';
 import type { Settlement } from './planner.ts';

@@ -3,7 +3,7 @@
 // response after the last step. Committed steps stay durable: if leadership ends in between, the
 // response is `outcome_unknown`, and repeating the command completes it.
 
-import { Shares, Turns } from '@queen-ts/base/internal';
+import { Shares, Turns } from '@queen-ts/base';
 import { mayBeLong, nextStep } from '@queen-ts/protocol';
 import type { Command, Outcome } from '@queen-ts/protocol';
 import { inDoubt, tooManyLongCommands } from '../broker/refusals.ts';

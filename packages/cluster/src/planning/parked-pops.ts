@@ -2,8 +2,7 @@
 // wait list, oldest first. An append or a freed lease marks the affected lists as due, and only those
 // are retried. Parking, cancelling or expiring a pop never scans the other pops.
 
-import { assert, DeadlineHeap } from '@queen-ts/base';
-import { BusyMap, Shares, Turns } from '@queen-ts/base/internal';
+import { assert, BusyMap, DeadlineHeap, Shares, Turns } from '@queen-ts/base';
 import type { Access, PopCommand } from '@queen-ts/protocol';
 import { accessKey, DEFAULT_TENANT, isGranted, tenantKey } from '@queen-ts/protocol';
 import type { PopRequest } from '../broker/request.ts';

@@ -2,10 +2,8 @@
 // entry that an outcome depends on is committed.
 
 import { assert } from '@queen-ts/base';
-import type { Clock } from '@queen-ts/base';
-import type { Pacer } from '@queen-ts/base/internal';
-import type { ClusterIdentity } from '@queen-ts/engine';
-import type { SetAside } from '@queen-ts/engine/internal';
+import type { Clock, Pacer } from '@queen-ts/base';
+import type { ClusterIdentity, SetAside } from '@queen-ts/engine';
 import type { Id128, Outcome } from '@queen-ts/protocol';
 import type { Entry, LogStore, RaftNode, ReadState } from '@queen-ts/raft';
 import { inDoubt, notLeading, queueFull } from '../broker/refusals.ts';

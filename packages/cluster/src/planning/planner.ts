@@ -3,11 +3,15 @@
 // pops that the cycle woke, so that a push and the pop that it wakes share one entry.
 
 import { assert } from '@queen-ts/base';
-import type { Pacer } from '@queen-ts/base/internal';
-import type { Clock } from '@queen-ts/base';
-import type { Activity, ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
-import { startVersionsAtFounding } from '@queen-ts/engine/internal';
-import type { PromotionStart } from '@queen-ts/engine/internal';
+import type { Clock, Pacer } from '@queen-ts/base';
+import type {
+  Activity,
+  ClusterIdentity,
+  Engine,
+  EntryParts,
+  PromotionStart,
+} from '@queen-ts/engine';
+import { startVersionsAtFounding } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MIN, clusterVersionOf } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
 import { fenced, tooManyLongPolls, notPlanned } from '../broker/refusals.ts';

@@ -3,11 +3,9 @@
 // followers see only effects. While a disk is full it also appends empty entries, because deleted
 // data leaves the disk only after two newer checkpoints.
 
-import type { Clock } from '@queen-ts/base';
-import { PACED_STEP_US } from '@queen-ts/base/internal';
-import type { Pacer } from '@queen-ts/base/internal';
-import type { Engine } from '@queen-ts/engine';
-import type { Quarantine } from '@queen-ts/engine/internal';
+import type { Clock, Pacer } from '@queen-ts/base';
+import { PACED_STEP_US } from '@queen-ts/base';
+import type { Engine, Quarantine } from '@queen-ts/engine';
 import type { BrokerLimits } from '../limits.ts';
 
 /**

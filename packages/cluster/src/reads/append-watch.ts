@@ -1,11 +1,16 @@
 // Waiting fetches: reads that wait for messages past an offset. The watch polls the partitions'
 // tails at a bounded rate. It needs no signals from the engine, so it works the same on every node.
 
-import { Shares } from '@queen-ts/base/internal';
-import { highWatermark, partitionsCreated } from '@queen-ts/engine';
+import { Shares } from '@queen-ts/base';
+import {
+  highWatermark,
+  isHandedOver,
+  isPastMark,
+  partitionsCreated,
+  SiteState,
+} from '@queen-ts/engine';
 import type { EngineView } from '@queen-ts/engine';
-import { isHandedOver, isPastMark, SiteState } from '@queen-ts/engine/internal';
-import { handedOver } from '@queen-ts/protocol/internal';
+import { handedOver } from '@queen-ts/protocol';
 import type { WaitMark, WaitOptions } from '../broker/broker.ts';
 import { tooManyWaits } from '../broker/refusals.ts';
 import type { BrokerLimits } from '../limits.ts';

@@ -1,6 +1,6 @@
 // Loads what a pop has claimed from this node's segments, so that rendering it does not wait for the disk.
 
-import type { MessageStore, StoredRange } from '@queen-ts/base/internal';
+import type { MessageStore, StoredRange } from '@queen-ts/base';
 import type { Outcome } from '@queen-ts/protocol';
 
 /** A pop may take little of a larger block, so the rest of it is left to the read-ahead. */

@@ -2,7 +2,7 @@
 // nothing until then.
 
 import type { EngineView } from '@queen-ts/engine';
-import { Jobs } from '@queen-ts/engine/internal';
+import { Jobs } from '@queen-ts/engine';
 import type { JobMark } from '../broker/broker.ts';
 
 type Wake = () => void;

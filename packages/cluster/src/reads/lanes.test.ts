@@ -1,7 +1,7 @@
 // Lanes on three brokers in virtual time: their records outlast their partitions, and reads of them see only what is
 // committed.
 
-import { readLane, topicOf } from '@queen-ts/engine/internal';
+import { readLane, topicOf } from '@queen-ts/engine';
 import { laneRecords } from '@queen-ts/engine/testing';
 import { expect, test } from 'vitest';
 import {

@@ -1,9 +1,8 @@
 // Runs reads of the state in round-robin slices, within a time budget per turn of the event loop,
 // so that neither one long read nor many reads hold up planning.
 
-import type { Clock } from '@queen-ts/base';
-import { Shares, Turns } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller, Clock } from '@queen-ts/base';
+import { Shares, Turns } from '@queen-ts/base';
 import type { Read } from '@queen-ts/engine';
 import { readLate, tooManyReads } from '../broker/refusals.ts';
 import type { BrokerLimits } from '../limits.ts';

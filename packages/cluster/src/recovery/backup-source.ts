@@ -2,10 +2,14 @@
 // the call. One at a time per node, since an open snapshot delays deletions.
 
 import type { Clock } from '@queen-ts/base';
-import { isHandedOver, readBackupFilter } from '@queen-ts/engine/internal';
+import { isHandedOver, readBackupFilter } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
-import type { CheckpointStore, OutgoingSnapshot, SnapshotStore } from '@queen-ts/raft';
-import type { RecordFilter } from '@queen-ts/raft/internal';
+import type {
+  CheckpointStore,
+  OutgoingSnapshot,
+  RecordFilter,
+  SnapshotStore,
+} from '@queen-ts/raft';
 import type { Broker } from '../broker/broker.ts';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import { backupHandedOver, nodeFailed, nodeStopping, rebuilding } from '../broker/refusals.ts';

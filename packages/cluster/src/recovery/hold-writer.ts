@@ -1,8 +1,8 @@
 // Writes the holds of those who read backups and increments from this node (ADR 0078).
 
 import type { Clock } from '@queen-ts/base';
-import { LogHolds } from '@queen-ts/engine/internal';
-import type { LogHold } from '@queen-ts/engine/internal';
+import { LogHolds } from '@queen-ts/engine';
+import type { LogHold } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Broker } from '../broker/broker.ts';
 import type { NodeBroker } from '../broker/node-interface.ts';

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Read } from '@queen-ts/engine';
-import { isHandedOver } from '@queen-ts/engine/internal';
+import { isHandedOver } from '@queen-ts/engine';
 import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
 import type { Broker } from '../broker/broker.ts';

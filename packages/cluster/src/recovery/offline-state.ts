@@ -1,9 +1,8 @@
 // Loads and summarizes the stored state without a running node.
 
 import type { Clock, Rng } from '@queen-ts/base';
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { countKafkaGroups, ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { DedupMemory, Engine } from '@queen-ts/engine';
-import { countKafkaGroups } from '@queen-ts/engine/internal';
 import type { CheckpointStore } from '@queen-ts/raft';
 import { clusterIdOf, loadState } from '../checkpoint/load-state.ts';
 import type { StoredState } from '../checkpoint/load-state.ts';

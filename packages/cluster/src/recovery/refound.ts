@@ -12,7 +12,7 @@ import {
   LogHolds,
   revokeReceipts,
   SiteState,
-} from '@queen-ts/engine/internal';
+} from '@queen-ts/engine';
 import { decodeMembership, encodeMembership, membershipOf } from '@queen-ts/raft';
 import type { CheckpointStore, LogStore, Membership } from '@queen-ts/raft';
 import { clusterIdOf } from '../checkpoint/load-state.ts';

@@ -1,7 +1,6 @@
 // What a node reports when it causes an election.
 
-import type { NodeId } from '@queen-ts/raft';
-import type { ElectionCause } from '@queen-ts/raft/internal';
+import type { ElectionCause, NodeId } from '@queen-ts/raft';
 
 /** Reported once, however many rounds the election takes. */
 export interface ElectionNotice {

@@ -4,7 +4,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { EngineView } from '@queen-ts/engine';
-import { startVersionsAtFounding } from '@queen-ts/engine/internal';
+import { startVersionsAtFounding } from '@queen-ts/engine';
 import { votersOf } from '@queen-ts/raft';
 import type { Message, NodeId, RaftNode, SoftState } from '@queen-ts/raft';
 import { TERM_STEP } from '../recovery/term-step.ts';

@@ -1,4 +1,4 @@
-import { SharedRing } from '@queen-ts/base/internal';
+import { SharedRing } from '@queen-ts/base';
 import { expect, test } from 'vitest';
 import { SharedEntries, unsharedMessage } from './shared-entries.ts';
 

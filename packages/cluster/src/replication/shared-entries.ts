@@ -1,8 +1,8 @@
 // Holds the references to payloads in shared memory on behalf of Raft, which may use an entry until it has applied
 // that index. The log and the links to other threads take references of their own (ADR 0076).
 
-import { unshared } from '@queen-ts/base/internal';
-import type { SharedRing } from '@queen-ts/base/internal';
+import { unshared } from '@queen-ts/base';
+import type { SharedRing } from '@queen-ts/base';
 import type { Entry, Message } from '@queen-ts/raft';
 
 type Held = Pick<Entry, 'index' | 'payload'>;

@@ -2,10 +2,8 @@
 // the promotion (ADR 0097). The server fetches the entries and keeps what must be durable.
 
 import type { Clock, Id128, Rng } from '@queen-ts/base';
-import type { Engine } from '@queen-ts/engine';
-import type { PromotionStart } from '@queen-ts/engine/internal';
-import type { Entry, LogStore, NodeId, RaftNode } from '@queen-ts/raft';
-import type { RaftMirror } from '@queen-ts/raft/internal';
+import type { Engine, PromotionStart } from '@queen-ts/engine';
+import type { Entry, LogStore, NodeId, RaftMirror, RaftNode } from '@queen-ts/raft';
 import { LogMarks } from '../member/log-marks.ts';
 import type { Lifecycle } from '../node/lifecycle.ts';
 import type { MirrorHeader } from '../recovery/increment-header.ts';

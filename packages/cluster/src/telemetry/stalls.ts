@@ -1,6 +1,6 @@
 // Counts the times at which requests had to wait for the core thread or for the disk, and what ran meanwhile.
 
-import type { TaskName } from '@queen-ts/base/internal';
+import type { TaskName } from '@queen-ts/base';
 
 /** A shorter delay is no stall. */
 export const STALL_US_MIN = 50_000;

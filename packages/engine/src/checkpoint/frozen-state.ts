@@ -3,7 +3,7 @@
 // piece.
 
 import { ByteWriter } from '@queen-ts/base';
-import type { AttachmentSource } from '@queen-ts/base/internal';
+import type { AttachmentSource } from '@queen-ts/base';
 import { EphemeralDeclarations } from '../features/ephemeral/state.ts';
 import { writeDeadLetter } from '../messaging/dead-letters/checkpoint.ts';
 import { CursorBatches } from '../messaging/groups/checkpoint-cursor-batches.ts';

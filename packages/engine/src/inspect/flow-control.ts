@@ -1,7 +1,7 @@
 // Reads the pauses and limits of queues and groups.
 
 import { tenantField } from '@queen-ts/protocol';
-import type { GroupLimits, Pause, ScopedPause } from '@queen-ts/protocol/internal';
+import type { GroupLimits, Pause, ScopedPause } from '@queen-ts/protocol';
 import { inFlightOf, isLimited, NO_LIMITS } from '../state/flow-controls.ts';
 import type { FlowCounts, GroupControl } from '../state/flow-controls.ts';
 import { decodePause, PartitionPauses } from '../state/partition-pauses.ts';

@@ -1,8 +1,7 @@
 // A filtered list does work for its page, and none for the rows that cannot match.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { SEALING } from '@queen-ts/protocol';
-import { MISSED_POLICIES } from '@queen-ts/protocol/internal';
+import { MISSED_POLICIES, SEALING } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../engine-restorer.ts';
 import { readSchedules } from '../features/schedules/queries.ts';

@@ -1,8 +1,7 @@
 // Finds options that are valid, but that another option, a group's mode or another queue keeps from working as meant.
 
-import { implicitQueueOptions, isGranted, quoted } from '@queen-ts/protocol';
-import { defaultsOf } from '@queen-ts/protocol/internal';
-import type { PresetName } from '@queen-ts/protocol/internal';
+import { defaultsOf, implicitQueueOptions, isGranted, quoted } from '@queen-ts/protocol';
+import type { PresetName } from '@queen-ts/protocol';
 import type { GroupState } from '../state/queue-state.ts';
 import type { EngineView, Read } from '../state/view.ts';
 

@@ -1,9 +1,8 @@
 // Dispatches each effect to the function that applies it. The leader calls it while planning and
 // replicas while applying; nothing else changes the replicated state.
 
-import { EFFECT } from '@queen-ts/protocol';
+import { asAppends, EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
-import { asAppends } from '@queen-ts/protocol/internal';
 import type { State } from '../state/state.ts';
 import { applyDeadLetterDelete, applyDeadLetterPut } from './dead-letters/apply.ts';
 import { applyGenesis } from './genesis.ts';

@@ -1,9 +1,7 @@
 // Checks the command of a key or client token against its grants. A kind of command that is not listed here is refused.
 
-import { LOCKS_NAMESPACE, RECEIPT } from '@queen-ts/protocol';
-import type { Command, KvOp, Refused } from '@queen-ts/protocol';
-import { allows, deniedNeed, needsOfPush } from '@queen-ts/protocol/internal';
-import type { Layers, Need, JobItem } from '@queen-ts/protocol/internal';
+import { allows, deniedNeed, LOCKS_NAMESPACE, needsOfPush, RECEIPT } from '@queen-ts/protocol';
+import type { Command, JobItem, KvOp, Layers, Need, Refused } from '@queen-ts/protocol';
 import { hasLostFilter } from '../state/routing/deleted-filters.ts';
 import type { State } from '../state/state.ts';
 import { chargeWork, WORK } from '../state/work.ts';

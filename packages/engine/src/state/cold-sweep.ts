@@ -1,7 +1,7 @@
 // Partitions whose next messages are in segments, visited in the order of their numbers. Segments are sorted the same
 // way, so each is read front to back. A partition that is added behind the position waits for the next round.
 
-import type { StoredBlocks } from '@queen-ts/base/internal';
+import type { StoredBlocks } from '@queen-ts/base';
 import { NumberSet } from '../tables/number-set.ts';
 
 /** After this many loads without progress, the cache is too small for the work, which then reads synchronously. */

@@ -10,14 +10,14 @@ import {
   BLOCK_LINKS_SIZE_MAX,
   BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
+  LANE_SIZE_MAX,
   MINTED_TXN,
+  POOL_LIMITS,
   PUSH_GROUP,
   PUSH_ITEM,
 } from '@queen-ts/protocol';
 import type { PushCommand, Refused } from '@queen-ts/protocol';
-import { LANE_SIZE_MAX } from '@queen-ts/protocol/internal';
 import { nextLinksSizeMax } from './block-links.ts';
-import { POOL_LIMITS } from '@queen-ts/protocol/internal';
 import type { PlanContext } from './plan-context.ts';
 import type { QueueState } from './queue-state.ts';
 import { chargeWork, entryWork, flowWork, newNameWork, partitionWork, WORK } from './work.ts';

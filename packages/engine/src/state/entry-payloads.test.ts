@@ -1,5 +1,5 @@
-import type { BlockQuery, StoredBlocks } from '@queen-ts/base/internal';
-import { encodePlaceholder, placeholderSize } from '@queen-ts/protocol/internal';
+import type { BlockQuery, StoredBlocks } from '@queen-ts/base';
+import { encodePlaceholder, placeholderSize } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { BlockIndex } from '../tables/block-index.ts';
 import { EntryPayloads } from './entry-payloads.ts';

@@ -1,10 +1,8 @@
 // Reads payload bytes by entry index. The entry being planned or applied is read from memory, and
 // all others through the engine's `PayloadReader`.
 
-import { assert } from '@queen-ts/base';
-import type { ByteWriter } from '@queen-ts/base';
-import { unshared } from '@queen-ts/base/internal';
-import type { BlockQuery, FoundBlock, StoredBlocks, StoredRange } from '@queen-ts/base/internal';
+import { assert, unshared } from '@queen-ts/base';
+import type { BlockQuery, ByteWriter, FoundBlock, StoredBlocks, StoredRange } from '@queen-ts/base';
 import type { BlockSource } from '../tables/block-index.ts';
 
 const NOTHING = new Uint8Array(0);

@@ -1,8 +1,7 @@
 // The pauses of queues and groups and the limits of groups (ADR 0061). They are kept here and not in the objects
 // of queues and groups, so those that use none pay no memory.
 
-import type { CommandOf } from '@queen-ts/protocol';
-import type { GroupLimits, Pause, ScopedPause } from '@queen-ts/protocol/internal';
+import type { CommandOf, GroupLimits, Pause, ScopedPause } from '@queen-ts/protocol';
 import { KeyedWheel } from '../tables/keyed-wheel.ts';
 import { TimingWheel } from '../tables/timing-wheel.ts';
 import type { GroupState, QueueState } from './queue-state.ts';

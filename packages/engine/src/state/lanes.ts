@@ -1,9 +1,9 @@
 // The table of lanes: the Kafka partitions of topics (ADR 0063). A lane gets its row with its first append, and
 // keeps it until its queue is deleted. Its blocks are found as those of a partition are, by an index of their own.
 
-import { LANE_SERIES_FROM } from '@queen-ts/base/internal';
+import { LANE_SERIES_FROM } from '@queen-ts/base';
 import type { PayloadReader } from '@queen-ts/protocol';
-import { laneNumber, NO_TIMESTAMP } from '@queen-ts/protocol/internal';
+import { laneNumber, NO_TIMESTAMP } from '@queen-ts/protocol';
 import { BlockIndex } from '../tables/block-index.ts';
 import type { BlockCacheSizes } from '../tables/block-index.ts';
 import { PackedRows } from '../tables/packed-rows.ts';

@@ -2,7 +2,7 @@
 // so that no single command can hold the core thread for long.
 
 import { ENTRY_BYTES_MAX_DEFAULT, POP_BYTES_MAX_DEFAULT } from '@queen-ts/protocol';
-import type { PresetName } from '@queen-ts/protocol/internal';
+import type { PresetName } from '@queen-ts/protocol';
 import { STORED_PIECE_BYTES_MAX } from './checkpoint-format.ts';
 
 /** Caps of one engine. All are inclusive and at least 1. */

@@ -1,7 +1,7 @@
 // The counters that number queues, groups, partitions and dead letters. A number is never reused. A counter
 // that has used its 32-bit numbers continues in a wide range (ADR 0081).
 
-import { WIDE_PARTITIONS } from '@queen-ts/base/internal';
+import { WIDE_PARTITIONS } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
 import { hasWideNumbers } from '../migrations/old-versions/index.ts';
 import type { State } from './state.ts';

@@ -2,8 +2,7 @@
 // the group. A value is the pause as JSON, and its deadline is the pause's end.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import type { EffectOf } from '@queen-ts/protocol';
-import type { Pause, ScopedPause } from '@queen-ts/protocol/internal';
+import type { EffectOf, Pause, ScopedPause } from '@queen-ts/protocol';
 import { OrderedTable } from '../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../tables/page.ts';
 import type { Row } from '../tables/page.ts';

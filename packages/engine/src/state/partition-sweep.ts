@@ -2,7 +2,7 @@
 // takes turns with the others, so that it does not hold them up. The position is not replicated: a new leader starts
 // a new pass.
 
-import { Turns } from '@queen-ts/base/internal';
+import { Turns } from '@queen-ts/base';
 import type { QueueState } from './queue-state.ts';
 import type { State } from './state.ts';
 

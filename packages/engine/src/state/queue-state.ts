@@ -8,10 +8,14 @@ import type {
   Id128,
   QueueOptions,
   ResolvedPopOptions,
+  SubscriptionStart,
 } from '@queen-ts/protocol';
-import { CONSUMPTION, DEFAULT_TENANT, resolvePopOptions } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
-import type { SubscriptionStart } from '@queen-ts/protocol/internal';
+import {
+  CONSUMPTION,
+  DEFAULT_TENANT,
+  resolvePopOptions,
+  SUBSCRIPTION_START,
+} from '@queen-ts/protocol';
 import { Distribution } from '../tables/distribution.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
 import { TICK_US } from '../tables/timing-wheel.ts';

@@ -4,8 +4,7 @@
 //   key     group, partition (0 for the whole group), as serials (`key-numbers.ts`)
 //   value   u56 time, u56 debt, u56 period in milliseconds
 
-import type { EffectOf } from '@queen-ts/protocol';
-import type { Rate } from '@queen-ts/protocol/internal';
+import type { EffectOf, Rate } from '@queen-ts/protocol';
 import { putSerial, serialSize } from '../tables/key-numbers.ts';
 import { OrderedTable } from '../tables/ordered-table.ts';
 import { readU56, writeU56 } from '../tables/page.ts';

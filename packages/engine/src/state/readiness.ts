@@ -3,7 +3,7 @@
 // walk (its first scan of the queue), or waits for a timer. The rings hold a superset, so a pop
 // checks the tables for each ordinal that it takes.
 
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import { PHASE } from './handout-phases.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
 import type { State } from './state.ts';

@@ -2,9 +2,9 @@
 // `readiness.ts` change it. What `readiness.ts` keeps (rings, wheels, signals) is derived and never
 // in the digest.
 
-import { Turns } from '@queen-ts/base/internal';
+import { Turns } from '@queen-ts/base';
 import type { Effect, Id128, ReceiptKey } from '@queen-ts/protocol';
-import { Calendar } from '@queen-ts/protocol/internal';
+import { Calendar } from '@queen-ts/protocol';
 import { BlockIndex } from '../tables/block-index.ts';
 import type { BlockCacheSizes } from '../tables/block-index.ts';
 import type { DedupMemory } from '../tables/dedup-index.ts';

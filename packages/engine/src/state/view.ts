@@ -2,7 +2,7 @@
 // schedules the slices and no read blocks the core thread for long. Rows, the partition at an
 // ordinal and lists may change while a read is suspended; numbers and names do not.
 
-import type { Gathering } from '@queen-ts/base/internal';
+import type { Gathering } from '@queen-ts/base';
 import { BrokerError, isGranted, notGranted } from '@queen-ts/protocol';
 import type { Access } from '@queen-ts/protocol';
 import { LoadWait } from './cold-sweep.ts';

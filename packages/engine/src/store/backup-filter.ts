@@ -1,11 +1,10 @@
 // Reduces a backup to what is live. Log entries and segments hold removed messages for a while, and entries also
 // hold the names, values and results of deleted tenants (ADR 0047).
 
-import { LANE_SERIES_FROM } from '@queen-ts/base/internal';
-import type { EntryHead, IsLive } from '@queen-ts/base/internal';
-import { EFFECT } from '@queen-ts/protocol';
+import { LANE_SERIES_FROM } from '@queen-ts/base';
+import type { EntryHead, IsLive } from '@queen-ts/base';
+import { EFFECT, laneNumber } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
-import { laneNumber } from '@queen-ts/protocol/internal';
 import { batchOf, rangeOf } from '../features/kafka-transactions/state.ts';
 import { laneRangesOf } from '../messaging/lanes/apply.ts';
 import { keptPartOf } from '../messaging/retention/kept-part.ts';

@@ -1,4 +1,4 @@
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { ROW, RowList } from '@queen-ts/base';
 import { expect, test, vi } from 'vitest';
 import { liveHead } from '../testing/live-ranges.ts';
 import { completed } from '../state/view.ts';

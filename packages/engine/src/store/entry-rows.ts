@@ -1,12 +1,21 @@
 // Turns the live pieces of an entry into the rows that the message store moves to segments.
 
-import { assert } from '@queen-ts/base';
-import { FAMILY, firstWhere, LANE_SERIES_FROM, RECORD_SERIES, ROW } from '@queen-ts/base/internal';
-import type { EntryHead, RowList } from '@queen-ts/base/internal';
-import { BlockReader, EFFECT, EntryHeadReader } from '@queen-ts/protocol';
-import type { AppendEffect } from '@queen-ts/protocol';
-import { LANE_RUN, laneNumber, readLaneRuns } from '@queen-ts/protocol/internal';
-import type { AppendsEffect, LaneAppendsEffect, SingleEffect } from '@queen-ts/protocol/internal';
+import { assert, FAMILY, firstWhere, LANE_SERIES_FROM, RECORD_SERIES, ROW } from '@queen-ts/base';
+import type { EntryHead, RowList } from '@queen-ts/base';
+import {
+  BlockReader,
+  EFFECT,
+  EntryHeadReader,
+  LANE_RUN,
+  laneNumber,
+  readLaneRuns,
+} from '@queen-ts/protocol';
+import type {
+  AppendEffect,
+  AppendsEffect,
+  LaneAppendsEffect,
+  SingleEffect,
+} from '@queen-ts/protocol';
 import { voidErasedRuns } from '../messaging/lanes/read.ts';
 import { PREFETCH_ROWS, prefetchNumbered } from '../state/prefetch.ts';
 import type { State } from '../state/state.ts';

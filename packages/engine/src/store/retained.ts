@@ -1,14 +1,8 @@
 // Tells which stored bytes a state still refers to: by the state itself, or by a copy that does not advance with it.
 
-import {
-  FAMILY,
-  isLaneSeries,
-  LANE_SERIES_FROM,
-  RECORD_SERIES,
-  ROW,
-} from '@queen-ts/base/internal';
-import type { IsLive } from '@queen-ts/base/internal';
-import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import { FAMILY, isLaneSeries, LANE_SERIES_FROM, RECORD_SERIES, ROW } from '@queen-ts/base';
+import type { IsLive } from '@queen-ts/base';
+import { TOPIC_LIMITS } from '@queen-ts/protocol';
 import { lastNumber } from '../features/jobs/records/keys.ts';
 import { decodeJob } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';

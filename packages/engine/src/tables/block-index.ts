@@ -4,7 +4,7 @@
 // Nothing here grows with the number of retained blocks.
 
 import { assert, CodecError } from '@queen-ts/base';
-import type { BlockQuery, PrefetchEnd, StoredBlocks } from '@queen-ts/base/internal';
+import type { BlockQuery, PrefetchEnd, StoredBlocks } from '@queen-ts/base';
 import { BLOCK_LINKS_MAX, readBlockLinks, readPageLinks } from '@queen-ts/protocol';
 import type { BlockRecord, PageLinks, PayloadReader } from '@queen-ts/protocol';
 import { BlockRuns } from './block-runs.ts';

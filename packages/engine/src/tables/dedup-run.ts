@@ -2,9 +2,8 @@
 // the order of the directory, so that the 16 bits at the top of a tag lead to its block. A filter in memory spares
 // nearly all misses the read. A run begins in a spill file, and may move to a checkpoint's attachment once it is sealed.
 
-import { assert } from '@queen-ts/base';
-import { firstWhere } from '@queen-ts/base/internal';
-import type { Attachment } from '@queen-ts/base/internal';
+import { assert, firstWhere } from '@queen-ts/base';
+import type { Attachment } from '@queen-ts/base';
 import { addToFilter, mayHold } from './dedup-filter.ts';
 import { DEDUP_SLOT_SIZE, DedupSegment } from './dedup-segment.ts';
 import type { DedupTag } from './dedup-segment.ts';

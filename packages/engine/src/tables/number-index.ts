@@ -2,8 +2,7 @@
 // live ones lie close together, in pages. The last few of a page move to a sparse map, so memory follows the numbers
 // that exist. Freezing is copy-on-write, by page.
 
-import { assert } from '@queen-ts/base';
-import { firstWhere } from '@queen-ts/base/internal';
+import { assert, firstWhere } from '@queen-ts/base';
 import { U48_MAX } from './chunked-columns.ts';
 import { SparseNumbers } from './sparse-numbers.ts';
 

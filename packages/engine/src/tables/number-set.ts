@@ -1,7 +1,7 @@
 // A set of integers that finds the next one in order. It takes one bit per number, in pages that exist only
 // while they hold any.
 
-import { firstWhere } from '@queen-ts/base/internal';
+import { firstWhere } from '@queen-ts/base';
 
 const PAGE_SHIFT = 12;
 const PAGE_WORDS = 2 ** PAGE_SHIFT / 32;

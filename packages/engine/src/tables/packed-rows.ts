@@ -2,8 +2,7 @@
 // partition and of its cursor: separate arrays miss the cache once per column, packed rows once or twice.
 // Growth and freezing work as in `chunked-columns.ts`, but for all columns of the rows at once.
 
-import { assert, InvariantError } from '@queen-ts/base';
-import { unclearedBytes } from '@queen-ts/base/internal';
+import { assert, InvariantError, unclearedBytes } from '@queen-ts/base';
 import { U48_MAX } from './chunked-columns.ts';
 
 const CHUNK_SHIFT = 12;

@@ -1,6 +1,6 @@
 // A sorted map from numbers to rows, for numbers that lie far apart. Its runs are immutable, so a copy shares them.
 
-import { firstWhere } from '@queen-ts/base/internal';
+import { firstWhere } from '@queen-ts/base';
 
 const RUN_LENGTH_MAX = 128;
 

@@ -10,9 +10,11 @@ import {
   ID_WORDS,
   joinContent,
   MINTED_TXN,
+  partitionColumn,
   PUSH_GROUP,
   PUSH_ITEM,
   QUEUE_MODE_GROUP,
+  storedHeaders,
 } from '@queen-ts/protocol';
 import type {
   AckCommand,
@@ -22,7 +24,6 @@ import type {
   SharedPop,
   Subscription,
 } from '@queen-ts/protocol';
-import { partitionColumn, storedHeaders } from '@queen-ts/protocol/internal';
 
 /** One item of a push. */
 export interface PushItem {

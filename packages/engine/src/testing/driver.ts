@@ -8,13 +8,13 @@ import {
   BLOCK_FRAME,
   BlockReader,
   CLUSTER_VERSION_MAX,
+  EntryWriter,
+  isMarked,
   MINTED_TXN,
   PUSH_STATUS,
   splitContent,
-  EntryWriter,
+  stepAt,
 } from '@queen-ts/protocol';
-import type { RequestId } from '@queen-ts/protocol';
-import { isMarked, stepAt } from '@queen-ts/protocol/internal';
 import type {
   AdminCommand,
   BlockSpan,
@@ -27,6 +27,7 @@ import type {
   OutcomeOf,
   PayloadReader,
   QueueOptionsPatch,
+  RequestId,
 } from '@queen-ts/protocol';
 import { Engine } from '../engine.ts';
 import type { NextCronMs } from '../features/schedules/state.ts';
@@ -209,7 +210,8 @@ export class EngineDriver {
     const clusterId = this.mintId();
     this.cycle(() => {
       this.engine.planGenesis({ clusterId, hashKey: this.hashKey });
-      if (clusterVersion > this.engine.clusterVersion) this.engine.planClusterVersion(clusterVersion);
+      if (clusterVersion > this.engine.clusterVersion)
+        this.engine.planClusterVersion(clusterVersion);
     });
   }
 

@@ -1,8 +1,12 @@
 // Checks the running totals against a count of every partition. What is expected comes from rows, by `raw-count.ts`.
 
 import { assert } from '@queen-ts/base';
-import { DEFAULT_TENANT, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START, SUSPENDED_US } from '@queen-ts/protocol/internal';
+import {
+  DEFAULT_TENANT,
+  QUEUE_MODE_GROUP,
+  SUBSCRIPTION_START,
+  SUSPENDED_US,
+} from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
 import { lastNumber, SIDE, sideKey } from '../features/jobs/records/keys.ts';
 import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';

@@ -1,9 +1,8 @@
 // A submit of jobs for tests, and a job as release 0.4.0 stored it.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { DEFAULT_TENANT, Findings, SEALING } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, Findings, JOBS_NAMESPACE, parseJobs, SEALING } from '@queen-ts/protocol';
 import type { CommandOf, Id128 } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE, parseJobs } from '@queen-ts/protocol/internal';
 import { KvState } from '../features/kv/state.ts';
 import { tableKey } from '../tables/table-keys.ts';
 import type { EngineDriver } from './driver.ts';

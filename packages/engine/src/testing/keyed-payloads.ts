@@ -1,10 +1,8 @@
 // Holds an engine to the rule of the message store: a block can be read only under its stream.
 
-import { assert } from '@queen-ts/base';
-import { firstWhere, isLaneSeries } from '@queen-ts/base/internal';
-import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import { assert, firstWhere, isLaneSeries } from '@queen-ts/base';
+import { EFFECT, EntryHeadReader, singleEffects } from '@queen-ts/protocol';
 import type { AppendEffect, PayloadReader } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
 
 /** Wraps a reader, so that a read of a partition's block fails unless it names that partition or a lane. */
 export function keyedPayloads(

@@ -1,9 +1,8 @@
 // Reads lanes into plain objects, as the Kafka port would read them into records.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import { BlockReader, splitContent } from '@queen-ts/protocol';
+import { BlockReader, LANE_RUN, recordTimestamp, splitContent } from '@queen-ts/protocol';
 import type { PayloadReader } from '@queen-ts/protocol';
-import { LANE_RUN, recordTimestamp } from '@queen-ts/protocol/internal';
 import type { Engine } from '../engine.ts';
 import { laneBounds, topicOf } from '../messaging/lanes/queries.ts';
 import { readLane } from '../messaging/lanes/read.ts';

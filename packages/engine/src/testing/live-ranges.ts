@@ -2,7 +2,7 @@
 // compare it with what the message store and a backup keep.
 
 import { EFFECT } from '@queen-ts/protocol';
-import type { SingleEffect } from '@queen-ts/protocol/internal';
+import type { SingleEffect } from '@queen-ts/protocol';
 import { keptPartOf } from '../messaging/retention/kept-part.ts';
 import type { KeptPart } from '../messaging/retention/kept-part.ts';
 import type { LiveRange } from '../state/feature-types.ts';

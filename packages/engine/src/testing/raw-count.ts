@@ -1,8 +1,7 @@
 // Counts the messages of a partition one by one, from its rows. It must use none of the functions and indexes with
 // which the engine counts, or a fault in those would be on both sides of the comparison.
 
-import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { JOB_STATES, SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
+import { JOB_STATES, QUEUE_MODE_GROUP, SUBSCRIPTION_START } from '@queen-ts/protocol';
 import { decodeTombstone, lastNumber, SIDE, sideKey } from '../features/jobs/records/keys.ts';
 import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';

@@ -1,7 +1,7 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Topic configs can be changed. Broker configs show this
 // node's settings under Kafka's names, and are read-only.
 
-import type { TopicView } from '@queen-ts/engine/internal';
+import type { TopicView } from '@queen-ts/engine';
 import { failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
 import { route } from '../port/route.ts';

@@ -1,6 +1,6 @@
 // Finds the configs that were set and do nothing. Kafka's responses have no place for a warning, so they are logged.
 
-import type { TopicView } from '@queen-ts/engine/internal';
+import type { TopicView } from '@queen-ts/engine';
 
 const ALWAYS_USED = new Set(['max.message.bytes', 'message.timestamp.type', 'retention.ms']);
 

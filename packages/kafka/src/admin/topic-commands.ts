@@ -2,12 +2,10 @@
 
 import { assert } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
-import { readTopics } from '@queen-ts/engine/internal';
-import type { TopicView } from '@queen-ts/engine/internal';
-import { BrokerError, isGranted, notGranted } from '@queen-ts/protocol';
-import type { Outcome } from '@queen-ts/protocol';
-import { isTopicName } from '@queen-ts/protocol/internal';
-import type { ConfigureTopicCommand } from '@queen-ts/protocol/internal';
+import { readTopics } from '@queen-ts/engine';
+import type { TopicView } from '@queen-ts/engine';
+import { BrokerError, isGranted, isTopicName, notGranted } from '@queen-ts/protocol';
+import type { ConfigureTopicCommand, Outcome } from '@queen-ts/protocol';
 import { caughtFailure, failure, failureOf } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
 import type { RequestContext } from '../port/route.ts';

@@ -1,7 +1,7 @@
 // Kafka's topic configs: their types and defaults, their validation, and their translation to and from a queue.
 // `retention.ms` and `queen.keys` are queue options. All but `queen.keys` are stored as text, and most have no effect.
 
-import type { TopicView } from '@queen-ts/engine/internal';
+import type { TopicView } from '@queen-ts/engine';
 import type { QueueOptionsPatch } from '@queen-ts/protocol';
 import { failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';

@@ -1,7 +1,7 @@
 // CreateTopics, CreatePartitions and DeleteTopics. A topic is a queue with the option `kafkaPartitions`. Every voter
 // holds every partition, so replication factors and the brokers of assignments are accepted and not used.
 
-import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import { TOPIC_LIMITS } from '@queen-ts/protocol';
 import { failure, failureOf } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
 import { route } from '../port/route.ts';

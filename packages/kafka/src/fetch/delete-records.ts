@@ -1,9 +1,8 @@
 // DeleteRecords. It moves the start of lanes, and leaves the messages to the workers and to retention.
 
 import { assert } from '@queen-ts/base';
-import type { EngineView, Read } from '@queen-ts/engine';
-import type { TopicView } from '@queen-ts/engine/internal';
-import { TRIM_ERROR } from '@queen-ts/protocol/internal';
+import type { EngineView, Read, TopicView } from '@queen-ts/engine';
+import { TRIM_ERROR } from '@queen-ts/protocol';
 import { caughtFailure, failureOf } from '../port/errors.ts';
 import { route } from '../port/route.ts';
 import type { RequestContext } from '../port/route.ts';

@@ -1,9 +1,8 @@
 // Decides what a Fetch returns: the bounds of each lane, and the runs that fit the request's limits. It reads no payload.
 
-import type { EngineView, Read } from '@queen-ts/engine';
-import { cacheableBytes, readLane } from '@queen-ts/engine/internal';
-import type { LaneRead, TopicView } from '@queen-ts/engine/internal';
-import { LANE_RUN } from '@queen-ts/protocol/internal';
+import type { EngineView, LaneRead, Read, TopicView } from '@queen-ts/engine';
+import { cacheableBytes, readLane } from '@queen-ts/engine';
+import { LANE_RUN } from '@queen-ts/protocol';
 import type { FETCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';

@@ -2,8 +2,7 @@
 
 import { completed } from '@queen-ts/engine';
 import { EngineDriver } from '@queen-ts/engine/testing';
-import { BrokerError, NO_OPENER } from '@queen-ts/protocol';
-import { Calendar } from '@queen-ts/protocol/internal';
+import { BrokerError, Calendar, NO_OPENER } from '@queen-ts/protocol';
 import { expect, test, vi } from 'vitest';
 import { recordsOf } from '../testing/batches.ts';
 import { FETCH_ROUTE } from './fetch.ts';

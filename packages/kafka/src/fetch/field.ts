@@ -1,7 +1,7 @@
 // One field of a record: bytes or null. It points into a stored message, or into a buffer of its own after decoding.
 
 import { ByteWriter, copyBytes, putUtf8, utf8Size } from '@queen-ts/base';
-import { BACKSLASH, decodeBase64, unescape } from '@queen-ts/protocol/internal';
+import { BACKSLASH, decodeBase64, unescape } from '@queen-ts/protocol';
 import { putZigzag, zigzagSize } from './varints.ts';
 
 /** A method that decodes returns false for invalid input. The caller must then set the field again. */

@@ -1,7 +1,7 @@
 // Walks the stored headers of a message in their order, without building an object. A parsed object would
 // also move numeric names to the front.
 
-import { BACKSLASH, HEADERS_PREFIX_SIZE, OPEN_OBJECT, QUOTE } from '@queen-ts/protocol/internal';
+import { BACKSLASH, HEADERS_PREFIX_SIZE, OPEN_OBJECT, QUOTE } from '@queen-ts/protocol';
 
 /** One header at a time. Positions are those of the JSON text between the quotes. */
 export class HeaderCursor {

@@ -1,10 +1,9 @@
 // Copies the blocks and names that a Fetch needs into one buffer, and points its runs there. It looks into no block.
 
-import { assert } from '@queen-ts/base';
-import { setBytes } from '@queen-ts/base/internal';
-import { MERGED_BYTES_MAX } from '@queen-ts/cluster/internal';
-import type { PopPayloads } from '@queen-ts/cluster/internal';
-import { LANE_RUN } from '@queen-ts/protocol/internal';
+import { assert, setBytes } from '@queen-ts/base';
+import { MERGED_BYTES_MAX } from '@queen-ts/cluster';
+import type { PopPayloads } from '@queen-ts/cluster';
+import { LANE_RUN } from '@queen-ts/protocol';
 import type { LaneInput, RunSlice } from './lane-renderer.ts';
 
 /** The work of one step. */

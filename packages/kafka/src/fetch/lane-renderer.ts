@@ -1,11 +1,9 @@
 // Follows the runs of lanes to their messages and writes those as record batches, in short steps.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { LaneSlice } from '@queen-ts/engine/internal';
-import { BLOCK_FRAME, BlockReader, isSealed } from '@queen-ts/protocol';
-import type { PayloadOpener, PayloadReader } from '@queen-ts/protocol';
-import { LANE_RUN, openFrames } from '@queen-ts/protocol/internal';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { LaneSlice } from '@queen-ts/engine';
+import { BLOCK_FRAME, BlockReader, isSealed, LANE_RUN, openFrames } from '@queen-ts/protocol';
+import type { Calendar, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { BatchWriter } from './batch-writer.ts';
 import type { Refusal } from './batch-writer.ts';
 import { RecordFields } from './record-fields.ts';

@@ -2,7 +2,7 @@
 // after a promotion or a restore, and goes back to where the histories part (ADR 0101).
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { EPOCH, epochEnd, epochOf, hasLane } from '@queen-ts/engine/internal';
+import { EPOCH, epochEnd, epochOf, hasLane } from '@queen-ts/engine';
 import { route } from '../port/route.ts';
 import { OFFSET_FOR_LEADER_EPOCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';

@@ -1,14 +1,13 @@
 // ListOffsets. It always reads linearizably: a consumer that gets a stale end would replay records.
 
-import type { EngineView, Read } from '@queen-ts/engine';
+import type { EngineView, Read, TopicView } from '@queen-ts/engine';
 import {
   awaitsTransaction,
   findByTimestamp,
   findHighestTimestamp,
   hasLane,
   laneBounds,
-} from '@queen-ts/engine/internal';
-import type { TopicView } from '@queen-ts/engine/internal';
+} from '@queen-ts/engine';
 import { route } from '../port/route.ts';
 import { LIST_OFFSETS } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';

@@ -1,7 +1,7 @@
 // Spares the messages of one block most of their parsing. Those of a produced batch mostly have equal headers, and
 // one native search finds the next escape for all of them.
 
-import { BACKSLASH } from '@queen-ts/protocol/internal';
+import { BACKSLASH } from '@queen-ts/protocol';
 
 const NO_BYTES = new Uint8Array(0);
 

@@ -1,7 +1,11 @@
 // Messages that HTTP clients pushed, as Kafka records.
 
-import { HEADER_LIMITS_DEFAULT, joinContent } from '@queen-ts/protocol';
-import { storedHeaders, withOriginalId } from '@queen-ts/protocol/internal';
+import {
+  HEADER_LIMITS_DEFAULT,
+  joinContent,
+  storedHeaders,
+  withOriginalId,
+} from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { recordsOf } from '../testing/batches.ts';

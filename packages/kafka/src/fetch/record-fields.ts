@@ -2,8 +2,7 @@
 // where they can, so the usual record needs no object and no string. An invalid `kafka.` header is ignored.
 
 import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
-import { headersSizeAt } from '@queen-ts/protocol';
-import { QUOTE, recordTimestamp } from '@queen-ts/protocol/internal';
+import { headersSizeAt, QUOTE, recordTimestamp } from '@queen-ts/protocol';
 import { Field } from './field.ts';
 import { HeaderCursor } from './header-cursor.ts';
 import { MessageScan } from './message-scan.ts';

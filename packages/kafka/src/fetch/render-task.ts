@@ -1,8 +1,7 @@
 // Renders a response from a copy of its blocks, on a thread that cannot read the log.
 
-import { payloadOf } from '@queen-ts/protocol';
+import { Calendar, payloadOf } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
-import { Calendar } from '@queen-ts/protocol/internal';
 import type { CopiedLanes } from './lane-copy.ts';
 import { renderLanes } from './render-lanes.ts';
 import type { Rendered } from './render-lanes.ts';

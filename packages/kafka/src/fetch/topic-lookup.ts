@@ -1,8 +1,7 @@
 // Finds the topic that a Fetch or a ListOffsets names, or the error code for its partitions.
 
-import type { EngineView } from '@queen-ts/engine';
-import { topicOf } from '@queen-ts/engine/internal';
-import type { TopicView } from '@queen-ts/engine/internal';
+import type { EngineView, TopicView } from '@queen-ts/engine';
+import { topicOf } from '@queen-ts/engine';
 import { isGranted } from '@queen-ts/protocol';
 import { ERROR } from '../wire/error-codes.ts';
 

@@ -1,6 +1,6 @@
 // FindCoordinator, ListGroups and DeleteGroups.
 
-import { readKafkaGroups } from '@queen-ts/engine/internal';
+import { readKafkaGroups } from '@queen-ts/engine';
 import { describeCluster } from '../metadata/describe-cluster.ts';
 import { caughtFailure, failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';

@@ -1,8 +1,7 @@
 // ConsumerGroupHeartbeat, the only membership request of clients with `group.protocol=consumer` (KIP-848).
 
-import type { Id128 } from '@queen-ts/protocol';
-import { KAFKA_ASSIGNORS, MEMBER_EPOCH } from '@queen-ts/protocol/internal';
-import type { KafkaConsumerHeartbeat } from '@queen-ts/protocol/internal';
+import type { Id128, KafkaConsumerHeartbeat } from '@queen-ts/protocol';
+import { KAFKA_ASSIGNORS, MEMBER_EPOCH } from '@queen-ts/protocol';
 import { idBytes } from '../admin/topic-commands.ts';
 import { failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';

@@ -1,14 +1,13 @@
 // Sends commands to the group coordinator, which is part of the engine, and reads its state.
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { BrokerError, nameWarning } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { BrokerError, KAFKA_GROUP_LIMITS, nameWarning } from '@queen-ts/protocol';
 import type {
   KafkaGroupError,
   KafkaGroupOperation,
   KafkaGroupOutcome,
-} from '@queen-ts/protocol/internal';
+  Refused,
+} from '@queen-ts/protocol';
 import { caughtFailure } from '../port/errors.ts';
 import type { ApiFamily } from '../port/errors.ts';
 import type { RequestContext } from '../port/route.ts';

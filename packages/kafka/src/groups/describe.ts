@@ -1,8 +1,8 @@
 // DescribeGroups, which shows groups of both types, and ConsumerGroupDescribe.
 
-import { readKafkaGroup } from '@queen-ts/engine/internal';
-import type { KafkaGroupDetail, KafkaGroupView, TopicLanes } from '@queen-ts/engine/internal';
-import type { KafkaGroupError } from '@queen-ts/protocol/internal';
+import { readKafkaGroup } from '@queen-ts/engine';
+import type { KafkaGroupDetail, KafkaGroupView, TopicLanes } from '@queen-ts/engine';
+import type { KafkaGroupError } from '@queen-ts/protocol';
 import { idBytes } from '../admin/topic-commands.ts';
 import { route } from '../port/route.ts';
 import type { RequestContext, Route } from '../port/route.ts';

@@ -1,6 +1,6 @@
 // Carries a member's fencing token from the outcome of one heartbeat to its next one on the same connection (ADR 0102).
 
-import type { KafkaConsumerHeartbeat, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
+import type { KafkaConsumerHeartbeat, KafkaGroupOutcome } from '@queen-ts/protocol';
 import type { ClientConnection, RequestContext } from '../port/route.ts';
 import { coordinate } from './coordinator.ts';
 

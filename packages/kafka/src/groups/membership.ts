@@ -1,7 +1,7 @@
 // JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 
-import { joinedGeneration, syncedAssignment } from '@queen-ts/engine/internal';
-import type { KafkaJoin, KafkaMemberClaim } from '@queen-ts/protocol/internal';
+import { joinedGeneration, syncedAssignment } from '@queen-ts/engine';
+import type { KafkaJoin, KafkaMemberClaim } from '@queen-ts/protocol';
 import { route } from '../port/route.ts';
 import type { Port, RequestContext, Route } from '../port/route.ts';
 import { HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../wire/apis/membership.ts';

@@ -1,8 +1,8 @@
 // OffsetCommit, OffsetFetch and OffsetDelete.
 
-import { checkKafkaReader, readKafkaCommits } from '@queen-ts/engine/internal';
+import { checkKafkaReader, readKafkaCommits } from '@queen-ts/engine';
 import { NAME_BUDGET_BYTES } from '@queen-ts/protocol';
-import type { KafkaCommit } from '@queen-ts/protocol/internal';
+import type { KafkaCommit } from '@queen-ts/protocol';
 import { route } from '../port/route.ts';
 import type { RequestContext, Route } from '../port/route.ts';
 import { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from '../wire/apis/offsets.ts';

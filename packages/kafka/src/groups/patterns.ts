@@ -2,8 +2,8 @@
 // so the planner sees only lists of names.
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { readTopics } from '@queen-ts/engine/internal';
-import type { KafkaGroupOutcome, KafkaPattern } from '@queen-ts/protocol/internal';
+import { readTopics } from '@queen-ts/engine';
+import type { KafkaGroupOutcome, KafkaPattern } from '@queen-ts/protocol';
 import { createHash } from 'node:crypto';
 import { RE2JS, RE2JSException } from 're2js';
 import type { RequestContext } from '../port/route.ts';

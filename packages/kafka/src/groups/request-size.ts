@@ -1,6 +1,6 @@
 // Refuses a join, subscription or sync that is too large before its contents are decoded, or sent to the leader.
 
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import { reserveOrRefuse, UNCOUNTED_BYTES } from '../port/held-memory.ts';
 import type { RequestContext } from '../port/route.ts';
 import type { JOIN_GROUP, SYNC_GROUP } from '../wire/apis/membership.ts';

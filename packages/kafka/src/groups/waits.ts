@@ -2,7 +2,7 @@
 // The groups are replicated, so a wait goes on when another member becomes the leader.
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { kafkaGroupChanges } from '@queen-ts/engine/internal';
+import { kafkaGroupChanges } from '@queen-ts/engine';
 import type { Port, RequestContext } from '../port/route.ts';
 import { connectionClosing } from './coordinator.ts';
 

@@ -1,7 +1,7 @@
 // The brokers of a Metadata response. A transactional producer of librdkafka 2.10 or later hangs if its group's
 // coordinator leaves that list before it has found another: https://github.com/confluentinc/librdkafka/issues/5511
 
-import { hasTransactionalIds } from '@queen-ts/engine/internal';
+import { hasTransactionalIds } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import type { KafkaBroker } from '../port/members.ts';
 import type { RequestContext } from '../port/route.ts';

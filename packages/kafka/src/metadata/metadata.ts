@@ -2,8 +2,8 @@
 // partition, so the leaders only spread the clients. Unknown topics are created if the client and the settings allow it.
 
 import { formatUuid } from '@queen-ts/base';
-import { readTopics } from '@queen-ts/engine/internal';
-import type { TopicView } from '@queen-ts/engine/internal';
+import { readTopics } from '@queen-ts/engine';
+import type { TopicView } from '@queen-ts/engine';
 import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import { createTopic, idBytes, INTERNAL_TOPICS, nameProblem } from '../admin/topic-commands.ts';
 import type { Topic } from '../admin/topic-commands.ts';

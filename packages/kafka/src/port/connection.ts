@@ -1,8 +1,8 @@
 // One client connection. It reads frames while it has room for them, starts their handlers in order, and writes the
 // responses in the same order. It stops reading while the budget is full or the client does not read.
 
-import type { Caller, Shares } from '@queen-ts/base/internal';
-import { Cancellation } from '@queen-ts/cluster/internal';
+import type { Caller, Shares } from '@queen-ts/base';
+import { Cancellation } from '@queen-ts/cluster';
 import type { Socket } from 'node:net';
 import type { Closing, Dispatcher, Reply } from './dispatch.ts';
 import { FrameReader } from './frame-reader.ts';

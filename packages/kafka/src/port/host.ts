@@ -1,8 +1,7 @@
 // What the port needs from the server: the broker, logins, encryption and a memory budget. The server implements these
 // with the code that HTTP uses, so the same rules hold on both ports.
 
-import type { Clock, Rng, UuidMinter } from '@queen-ts/base';
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller, Clock, Rng, UuidMinter } from '@queen-ts/base';
 import type {
   Broker,
   CredentialSource,
@@ -11,8 +10,7 @@ import type {
   RequestOptions,
   Scheduler,
 } from '@queen-ts/cluster';
-import type { Access, Outcome, PayloadOpener } from '@queen-ts/protocol';
-import type { ProduceCommand } from '@queen-ts/protocol/internal';
+import type { Access, Outcome, PayloadOpener, ProduceCommand } from '@queen-ts/protocol';
 import type { Rendered } from '../fetch/render-lanes.ts';
 import type { RenderTask } from '../fetch/render-task.ts';
 import type { DecodeResult, DecodeTask } from '../produce/decode-task.ts';

@@ -1,11 +1,10 @@
 // The Kafka port: accepts connections, with TLS if the node has a certificate, enforces their number and their time
 // limits, and drains them when the node stops.
 
-import { Shares } from '@queen-ts/base/internal';
-import { TlsTerminator } from '@queen-ts/cluster';
+import { Shares } from '@queen-ts/base';
+import { Cancellation, TlsTerminator } from '@queen-ts/cluster';
 import type { HostPort } from '@queen-ts/cluster';
-import { Cancellation } from '@queen-ts/cluster/internal';
-import { isHandedOver } from '@queen-ts/engine/internal';
+import { isHandedOver } from '@queen-ts/engine';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';

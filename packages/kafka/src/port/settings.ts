@@ -1,7 +1,7 @@
 // The settings of the Kafka port. The server reads them from `QUEEN_KAFKA_*`.
 
 import type { HostPort } from '@queen-ts/cluster';
-import { KAFKA_TRANSACTION_LIMITS } from '@queen-ts/protocol/internal';
+import { KAFKA_TRANSACTION_LIMITS } from '@queen-ts/protocol';
 
 /** Sizes are in bytes. */
 export interface KafkaSettings {

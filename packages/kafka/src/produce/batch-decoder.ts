@@ -3,9 +3,14 @@
 
 import { encodeUtf8, skipNonAscii } from '@queen-ts/base';
 import type { HashKey, Id128 } from '@queen-ts/base';
-import { DEFAULT_TENANT, NAME_BUDGET_BYTES, PUSH_ITEMS_MAX } from '@queen-ts/protocol';
+import {
+  DEFAULT_TENANT,
+  NAME_BUDGET_BYTES,
+  PUSH_ITEMS_MAX,
+  PushColumns,
+  pushCommandOf,
+} from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
-import { PushColumns, pushCommandOf } from '@queen-ts/protocol/internal';
 import { hash } from 'node:crypto';
 import { batchTooLarge, invalidBatch } from './batch-error.ts';
 import type { BatchHeader } from './batch-header.ts';

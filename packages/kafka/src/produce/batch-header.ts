@@ -1,7 +1,7 @@
 // Reads and checks the header of a record batch that a producer sent.
 
 import { crc32c } from '@node-rs/crc32';
-import type { ProducerSequence } from '@queen-ts/protocol/internal';
+import type { ProducerSequence } from '@queen-ts/protocol';
 import { AT, ATTRIBUTE, MAGIC } from '../wire/batch-layout.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import { BatchError, invalidBatch } from './batch-error.ts';

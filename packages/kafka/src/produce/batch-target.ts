@@ -1,6 +1,6 @@
 // Reads from a topic's options and configs what they say about a batch.
 
-import type { TopicView } from '@queen-ts/engine/internal';
+import type { TopicView } from '@queen-ts/engine';
 import type { BatchTarget } from './batch-decoder.ts';
 
 /** Kafka's default of `max.message.bytes`. */

@@ -3,19 +3,19 @@
 
 import { ByteWriter, copyBytes, encodeUtf8, hash32 } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
-import { JsonScanner } from '@queen-ts/protocol';
 import {
   BACKSLASH,
   CLOSE_OBJECT,
   COMMA,
   HEADERS_PREFIX_SIZE,
   isHeaderName,
+  JsonScanner,
   NAME_ROW,
   NameTable,
   OPEN_OBJECT,
   putHeadersPrefix,
   QUOTE,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { batchTooLarge } from './batch-error.ts';
 import type { BatchError } from './batch-error.ts';
 import { base64Size, escapedSize, NOT_TEXT, writeBase64, writeEscaped } from './json-text.ts';

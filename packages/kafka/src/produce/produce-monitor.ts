@@ -1,7 +1,7 @@
 // Counts what becomes of batches, and warns of what an operator must know: refusals that a client will not retry, and
 // topics whose keys are not entities.
 
-import type { BatchResult } from '@queen-ts/protocol/internal';
+import type { BatchResult } from '@queen-ts/protocol';
 import { count } from '../port/counters.ts';
 import type { Failure } from '../port/errors.ts';
 import type { Port } from '../port/route.ts';

@@ -4,8 +4,7 @@
 
 import { assert } from '@queen-ts/base';
 import { BrokerError, isGranted, PUSH_GROUP } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
-import type { BatchResult } from '@queen-ts/protocol/internal';
+import type { BatchResult, Refused } from '@queen-ts/protocol';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { INTERNAL_TOPICS } from '../admin/topic-commands.ts';
 import { caughtFailure, failure, failureOf } from '../port/errors.ts';

@@ -1,7 +1,7 @@
 // The handlers of Produce and InitProducerId.
 
 import { assert } from '@queen-ts/base';
-import { KAFKA_GROUP_LIMITS, refuseSub } from '@queen-ts/protocol/internal';
+import { KAFKA_GROUP_LIMITS, refuseSub } from '@queen-ts/protocol';
 import { failure, failureOf } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
 import type { Role } from '../port/host.ts';

@@ -1,16 +1,15 @@
 // Sends commands to the transaction coordinator, which is part of the engine.
 
 import { assert } from '@queen-ts/base';
-import { readTransactionNumber } from '@queen-ts/engine/internal';
-import { BrokerError } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { readTransactionNumber } from '@queen-ts/engine';
+import { BrokerError, KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import type {
   KafkaTransactionClaim,
   KafkaTransactionCommand,
   KafkaTransactionError,
   KafkaTransactionOperation,
   KafkaTransactionOutcome,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import type { RequestContext } from '../port/route.ts';
 import { ERROR } from '../wire/error-codes.ts';
 

@@ -1,7 +1,6 @@
 // AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn, and InitProducerId with a transactional id.
 
-import { isGranted } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { isGranted, KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import { commitsOf, withErrors } from '../groups/offsets.ts';
 import type { Failure } from '../port/errors.ts';
 import { route } from '../port/route.ts';

@@ -2,14 +2,13 @@
 // the header and tables are read first, and then only the frames that the caller asks for.
 
 import { CodecError, decodeUtf8, readIdBytes, readIdWords } from '@queen-ts/base';
-import type { HashKey } from '@queen-ts/base';
+import type { HashKey, StoredRange } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN } from '../commands/commands.ts';
 import type { Id128 } from '../commands/ids.ts';
 import type { BlockSpan } from '../commands/outcomes.ts';
 import { BlockLayout } from './block-layout.ts';
 import { BLOCK_FLAG, BLOCK_HEADER_SIZE, BLOCK_TRACE_ID_SIZE } from './block.ts';
 import type { PayloadReader } from './block.ts';
-import type { StoredRange } from '@queen-ts/base/internal';
 
 /** Where a block lies in the log. */
 export type BlockAddress = Pick<BlockSpan, 'entryIndex' | 'blockStart' | 'blockSize'> &

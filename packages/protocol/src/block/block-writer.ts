@@ -8,10 +8,10 @@ import {
   idPlus,
   putVarint,
   readIdWords,
+  varintSize,
   writeIdBytes,
 } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
-import { varintSize } from '@queen-ts/base/internal';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../commands/commands.ts';
 import type { PrebuiltBody, PushCommand } from '../commands/commands.ts';
 import type { Id128 } from '../commands/ids.ts';

@@ -3,7 +3,7 @@
 // docs/internals/format/entry.md describes: the full block, and the smaller single block for one small message.
 // A block does not look into payload bytes, which may start with headers (`message-headers.ts`).
 
-import type { StoredRange } from '@queen-ts/base/internal';
+import type { StoredRange } from '@queen-ts/base';
 
 /** The first byte of a full block. */
 export const BLOCK_FORMAT_VERSION = 2;

@@ -1,7 +1,7 @@
 // Append blocks that stand for lost messages (docs/internals/salvage.md). They have no links, and each payload is `null`.
 
 import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
-import type { FoundBlock } from '@queen-ts/base/internal';
+import type { FoundBlock } from '@queen-ts/base';
 import { MINTED_TXN } from '../commands/commands.ts';
 import type { BlockReader } from './block-reader.ts';
 import {

@@ -1,7 +1,7 @@
 // Which queues a caller may see: those of one tenant, or some of them. Everywhere, an undefined
 // `Access` stands for all queues of the default tenant.
 
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '../limits.ts';
 
 /** One right of a key or client token. Each text is an exact name or `prefix*`. */

@@ -2,8 +2,7 @@
 // number in hexadecimal and whose first twenty spell `queents` in ASCII. Reversible, so nothing is
 // stored per partition; numbers are never reused, so a re-created partition gets a new id.
 
-import { assert } from '@queen-ts/base';
-import { isLaneSeries } from '@queen-ts/base/internal';
+import { assert, isLaneSeries } from '@queen-ts/base';
 import { NO_PARTITION } from './commands.ts';
 import type { PartitionColumn } from './ids.ts';
 

@@ -13,8 +13,7 @@
 //                if owned, varint size, bytes (`outcomes/outcome-codec.ts`)
 //   ..     ..    effects (`codec.ts`), in the order they were applied
 
-import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
-import { isLaneSeries } from '@queen-ts/base/internal';
+import { ByteReader, ByteWriter, CodecError, isLaneSeries } from '@queen-ts/base';
 import type { RequestId } from '../commands/ids.ts';
 import type { Effect } from '../commands/unions.ts';
 import { readEffectOfKind, writeEffect } from './codec.ts';
@@ -24,7 +23,7 @@ import { readId, readTime, writeId, writeTime } from './fields.ts';
 import { hasSameTerms, readSameTerms, SAME_TERMS_TAG, writeSameTerms } from './handout-codec.ts';
 
 /** Version this build writes, and the only one it reads. */
-export const ENTRY_FORMAT_VERSION = 2;
+const ENTRY_FORMAT_VERSION = 2;
 
 /** Size of the fixed part of a head in bytes. */
 export const ENTRY_HEAD_SIZE = 24;

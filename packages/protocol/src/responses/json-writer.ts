@@ -1,10 +1,18 @@
 // Builds one JSON response as bytes: constant fragments, spliced spans and the few scalar forms that
 // responses have. It does not check that the pieces make a document; the routes' tests do.
 
-import { copyBytes, encodeUtf8, TIMESTAMP_US_SIZE, UUID_TEXT_SIZE } from '@queen-ts/base';
-import { parseUuid, writeTimestampUs, writeUtf8, writeUuidText } from '@queen-ts/base';
+import {
+  copyBytes,
+  encodeUtf8,
+  parseUuid,
+  TIMESTAMP_US_SIZE,
+  unclearedBytes,
+  UUID_TEXT_SIZE,
+  writeTimestampUs,
+  writeUtf8,
+  writeUuidText,
+} from '@queen-ts/base';
 import type { Slab } from '@queen-ts/base';
-import { unclearedBytes } from '@queen-ts/base/internal';
 import { partitionIdText } from '../commands/partition-id.ts';
 import { BACKSLASH, DIGIT_0, IN_STRING, QUOTE, STRING_CLASS } from '../json/characters.ts';
 

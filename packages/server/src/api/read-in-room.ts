@@ -2,7 +2,7 @@
 // Any other takes room between its slices. If there is none, the read drops what it has, waits, and starts again.
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { RESULT_ROW_BYTES } from '@queen-ts/engine/internal';
+import { RESULT_ROW_BYTES } from '@queen-ts/engine';
 import { SMALL_BYTES_MAX } from '../http/budgets/byte-budget.ts';
 import type { Reservation } from '../http/budgets/byte-budget.ts';
 import type { ResponseRoom } from '../http/budgets/response-room.ts';

@@ -5,11 +5,10 @@ import {
   BODY_BYTES_MAX_DEFAULT,
   ENTRY_BYTES_MAX_DEFAULT,
   POP_TIMEOUT_MS_MAX,
+  PRESET_NAMES,
   TRACE_RETENTION_SECONDS_DEFAULT,
 } from '@queen-ts/protocol';
-import { PRESET_NAMES } from '@queen-ts/protocol/internal';
-import type { PresetName } from '@queen-ts/protocol/internal';
-import type { HeaderLimits, TimerLimits } from '@queen-ts/protocol';
+import type { HeaderLimits, PresetName, TimerLimits } from '@queen-ts/protocol';
 import type { EphemeralLimits } from '@queen-ts/cluster';
 import type { KafkaSettings } from '@queen-ts/kafka';
 import { hostname } from 'node:os';

@@ -3,7 +3,7 @@
 import { parseAddress } from '@queen-ts/cluster';
 import type { HostPort } from '@queen-ts/cluster';
 import type { KafkaSettings } from '@queen-ts/kafka';
-import { KAFKA_TRANSACTION_LIMITS, TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import { KAFKA_TRANSACTION_LIMITS, TOPIC_LIMITS } from '@queen-ts/protocol';
 import { badValue, ConfigError } from './config-error.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
 import type { Environment } from './environment.ts';

@@ -1,7 +1,7 @@
 // What the embedded broker and the test broker share as guests in the caller's process: the checks of
 // the Node version and of the options, and a log that stays off standard output.
 
-import { isError } from '@queen-ts/base/internal';
+import { isError } from '@queen-ts/base';
 import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';
 import type { Environment } from '../config/environment.ts';

@@ -1,7 +1,7 @@
 // Logs and counts the unexpected exceptions that a node survives (ADR 0068).
 
-import { isStorageFault } from '@queen-ts/cluster/internal';
-import type { InternalError } from '@queen-ts/cluster/internal';
+import { isStorageFault } from '@queen-ts/cluster';
+import type { InternalError } from '@queen-ts/cluster';
 import { channel } from 'node:diagnostics_channel';
 import type { Logger } from 'pino';
 

@@ -1,7 +1,6 @@
 // The metrics of a continuous backup. The node exports them, so that they are there when the backup has died.
 
-import type { Broker } from '@queen-ts/cluster';
-import type { IncrementSource } from '@queen-ts/cluster/internal';
+import type { Broker, IncrementSource } from '@queen-ts/cluster';
 import type { Registry } from 'prom-client';
 import { gauge, labelledGauge } from '../monitoring/families.ts';
 

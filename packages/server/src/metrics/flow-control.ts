@@ -1,9 +1,8 @@
 // Metrics of pauses, limits, repairs and purges. The state is read once for all families of a scrape.
 
-import type { EngineView, Read } from '@queen-ts/engine';
-import { readFailurePauses, readFlowControls, readFlowCounts } from '@queen-ts/engine/internal';
-import type { FailurePauses, FlowControlView } from '@queen-ts/engine/internal';
-import { REPAIR_ACTIONS } from '@queen-ts/protocol/internal';
+import type { EngineView, FailurePauses, FlowControlView, Read } from '@queen-ts/engine';
+import { readFailurePauses, readFlowControls, readFlowCounts } from '@queen-ts/engine';
+import { REPAIR_ACTIONS } from '@queen-ts/protocol';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';

@@ -1,7 +1,7 @@
 // Metrics of jobs, over all tenants.
 
-import { readJobTotals } from '@queen-ts/engine/internal';
-import { JOB_STATES } from '@queen-ts/protocol/internal';
+import { readJobTotals } from '@queen-ts/engine';
+import { JOB_STATES } from '@queen-ts/protocol';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';

@@ -1,7 +1,7 @@
 // Metrics of Kafka consumer groups, over all tenants. Every node reports the same values.
 
-import { readKafkaGroupTotals } from '@queen-ts/engine/internal';
-import type { KafkaGroupLag } from '@queen-ts/engine/internal';
+import { readKafkaGroupTotals } from '@queen-ts/engine';
+import type { KafkaGroupLag } from '@queen-ts/engine';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';

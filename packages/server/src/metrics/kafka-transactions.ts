@@ -1,6 +1,6 @@
 // The metric of Kafka transactions, over all tenants. Every node reports the same values.
 
-import { readTransactionCounts } from '@queen-ts/engine/internal';
+import { readTransactionCounts } from '@queen-ts/engine';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';

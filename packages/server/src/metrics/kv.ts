@@ -1,8 +1,7 @@
 // Metrics of KV, locks and the state memory budget. No label names a tenant, a namespace or a lock.
 
-import { ENGINE_LIMITS_DEFAULT, readStateSummary } from '@queen-ts/engine';
+import { ENGINE_LIMITS_DEFAULT, readBudgetUsage, readStateSummary } from '@queen-ts/engine';
 import type { EngineView, Read, StateSummary } from '@queen-ts/engine';
-import { readBudgetUsage } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';

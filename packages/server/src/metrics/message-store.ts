@@ -1,6 +1,6 @@
 // Metrics of the message store.
 
-import type { StoreStatus } from '@queen-ts/base/internal';
+import type { StoreStatus } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
 import type { Registry } from 'prom-client';
 import { counter, gauge, labelledCounter } from '../monitoring/families.ts';

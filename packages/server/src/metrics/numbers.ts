@@ -1,6 +1,6 @@
 // The metric of the counters that can run out.
 
-import { readBudgetedPartitions, readNumbersUsed } from '@queen-ts/engine/internal';
+import { readBudgetedPartitions, readNumbersUsed } from '@queen-ts/engine';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';

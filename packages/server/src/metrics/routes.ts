@@ -1,6 +1,6 @@
 // Metrics of reading queues and filtered groups, summed over all tenants.
 
-import { readRouteHealth } from '@queen-ts/engine/internal';
+import { readRouteHealth } from '@queen-ts/engine';
 import { Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';

@@ -1,6 +1,6 @@
 // Metrics of schedules, over all tenants.
 
-import { readScheduleTotals } from '@queen-ts/engine/internal';
+import { readScheduleTotals } from '@queen-ts/engine';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';

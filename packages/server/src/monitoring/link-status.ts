@@ -3,7 +3,7 @@
 import { formatTimestampMs, formatUuid } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
-import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
+import { LINK_HOLD_PREFIX } from '@queen-ts/engine';
 
 /** How a mirror follows its source. `waiting` heals by itself, and `halted` needs an operator. */
 export interface FollowerStatus {

@@ -2,7 +2,13 @@
 
 import type { Clock } from '@queen-ts/base';
 import { PeerRequestError, Telemetry } from '@queen-ts/cluster';
-import type { Broker, ClusterAdmin, HostPort, MemberReports } from '@queen-ts/cluster';
+import type {
+  Broker,
+  ClusterAdmin,
+  HostPort,
+  MemberReports,
+  ReportInternalError,
+} from '@queen-ts/cluster';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import { SERIES_MAX_DEFAULT } from '../config/config.ts';
@@ -17,7 +23,6 @@ import type { LinkQuery, LinkReport, StandbyNode } from './link-status.ts';
 import { readNodeFacts } from './node-facts.ts';
 import type { NodeFacts, NodeHost } from './node-facts.ts';
 import { Recorder } from './recorder.ts';
-import type { ReportInternalError } from '@queen-ts/cluster/internal';
 import type { InternalErrors } from '../logging/internal-errors.ts';
 
 /** How long a member may take to report, in microseconds. */

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
-import { describeWork, readNumbersUsed } from '@queen-ts/engine/internal';
+import { describeWork, readNumbersUsed } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import { opendir, readFile } from 'node:fs/promises';
 import { totalmem } from 'node:os';

@@ -2,10 +2,9 @@
 // samples whenever the history is read.
 
 import type { Clock } from '@queen-ts/base';
-import type { Broker, Scheduler, Telemetry } from '@queen-ts/cluster';
-import { readTotals } from '@queen-ts/engine';
+import type { Broker, ReportInternalError, Scheduler, Telemetry } from '@queen-ts/cluster';
+import { readDeletions, readTotals } from '@queen-ts/engine';
 import type { EngineView, Read } from '@queen-ts/engine';
-import { readDeletions } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import { paced } from '../system/paced.ts';
 import type { EdgeCounters } from './edge-counters.ts';
@@ -14,7 +13,6 @@ import { QueueHistory } from './history/queue-history.ts';
 import type { BacklogSample } from './history/queue-history.ts';
 import { FINE, floorTo } from './history/timeline.ts';
 import { QueueCounters } from './queue-counters.ts';
-import type { ReportInternalError } from '@queen-ts/cluster/internal';
 
 /** A sample of the backlog is followed by a pause this many times as long: it visits every queue. */
 const PAUSE_FACTOR = 10;

@@ -1,7 +1,7 @@
 // The format of an increment (docs/internals/format/backup.md): a line of JSON, the entries, and a SHA-256.
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
-import type { IncrementHeader } from '@queen-ts/cluster/internal';
+import type { IncrementHeader } from '@queen-ts/cluster';
 import type { Entry } from '@queen-ts/raft';
 import { webcrypto } from 'node:crypto';
 

@@ -4,7 +4,7 @@
 import type { DataVersionStore } from '@queen-ts/cluster';
 import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import type { DataDirectory } from '@queen-ts/storage';
-import { readIdentity } from '@queen-ts/storage/internal';
+import { readIdentity } from '@queen-ts/storage';
 import type { Logger } from 'pino';
 import { StartRefusal } from '../system/refusal.ts';
 

@@ -1,7 +1,7 @@
 // Connects the Kafka port to a node: its logins, tenants, encryption, budget and metrics are those of the HTTP edge.
 // This module and the Kafka package are loaded only when the port is on.
 
-import { guardedScheduler } from '@queen-ts/cluster/internal';
+import { guardedScheduler } from '@queen-ts/cluster';
 import type { CredentialSource, Scheduler } from '@queen-ts/cluster';
 import { KafkaListener } from '@queen-ts/kafka';
 import type { Host, KafkaSettings, Session } from '@queen-ts/kafka';

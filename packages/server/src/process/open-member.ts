@@ -10,6 +10,7 @@ import {
   TRANSPORT_LIMITS_DEFAULT,
 } from '@queen-ts/cluster';
 import type {
+  ElectionNotice,
   EphemeralLoss,
   MemberOptions,
   NodeId,
@@ -18,13 +19,15 @@ import type {
   Transport,
   TransportEvent,
 } from '@queen-ts/cluster';
-import type { ElectionNotice } from '@queen-ts/cluster/internal';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
-import { appendBlocksOf } from '@queen-ts/protocol/internal';
-import { ENTRY_CACHE_BYTES, WRITE_BUFFER_BYTES } from '@queen-ts/storage';
-import type { DataDirectory } from '@queen-ts/storage';
-import { SHARED_CACHE_SHARE, SMALL_WRITE_BUFFER_BYTES } from '@queen-ts/storage/internal';
-import type { MirrorFile } from '@queen-ts/storage/internal';
+import { appendBlocksOf } from '@queen-ts/protocol';
+import {
+  ENTRY_CACHE_BYTES,
+  SHARED_CACHE_SHARE,
+  SMALL_WRITE_BUFFER_BYTES,
+  WRITE_BUFFER_BYTES,
+} from '@queen-ts/storage';
+import type { DataDirectory, MirrorFile } from '@queen-ts/storage';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Logger } from 'pino';

@@ -1,7 +1,7 @@
 // Checks the settings of a standby against the data directory. The directory decides whether a node is a mirror: one without
 // QUEEN_LINK_SOURCE must not lead its source's history, and no setting may turn existing data into a mirror.
 
-import { readIdentity, readMirrorFile } from '@queen-ts/storage/internal';
+import { readIdentity, readMirrorFile } from '@queen-ts/storage';
 import type { Config } from '../config/config.ts';
 import { StartRefusal } from '../system/refusal.ts';
 import type { SeedParts } from './seed.ts';

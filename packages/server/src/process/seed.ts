@@ -10,8 +10,8 @@ import {
   openDataDirectory,
   RestoreTarget,
   StorageError,
+  writeMirrorFile,
 } from '@queen-ts/storage';
-import { writeMirrorFile } from '@queen-ts/storage/internal';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';

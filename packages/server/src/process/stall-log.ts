@@ -1,7 +1,7 @@
 // Logs the stalls of a node, at a bounded rate.
 
 import type { Clock } from '@queen-ts/base';
-import type { Stall } from '@queen-ts/cluster/internal';
+import type { Stall } from '@queen-ts/cluster';
 import type { Logger } from 'pino';
 
 /** Shorter stalls show only in the metrics. */

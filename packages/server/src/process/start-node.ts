@@ -2,15 +2,12 @@
 // takes its clock, randomness, disk and network as arguments.
 
 import type { Clock } from '@queen-ts/base';
-import { isError } from '@queen-ts/base/internal';
-import { DiskGate } from '@queen-ts/cluster';
+import { isError } from '@queen-ts/base';
+import { DiskGate, guardedScheduler } from '@queen-ts/cluster';
 import type { CredentialSource, HostPort, Member, Scheduler } from '@queen-ts/cluster';
-import { guardedScheduler } from '@queen-ts/cluster/internal';
 import type { KafkaListener } from '@queen-ts/kafka';
-import { openDataDirectory } from '@queen-ts/storage';
-import type { DataDirectory } from '@queen-ts/storage';
-import { readMirrorFile, writeMirrorFile } from '@queen-ts/storage/internal';
-import type { MirrorFile } from '@queen-ts/storage/internal';
+import { openDataDirectory, readMirrorFile, writeMirrorFile } from '@queen-ts/storage';
+import type { DataDirectory, MirrorFile } from '@queen-ts/storage';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';

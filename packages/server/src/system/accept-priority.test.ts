@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { guardedScheduler } from '@queen-ts/cluster/internal';
+import { guardedScheduler } from '@queen-ts/cluster';
 import { expect, test } from 'vitest';
 import { HttpServer } from '../http/sockets/http-server.ts';
 import { AcceptPriority, ACCEPTS_PER_CYCLE_MAX } from './accept-priority.ts';

@@ -2,8 +2,8 @@
 // write-ahead file to a table, which needs as much space again. The file is deleted before the log opens, and
 // recreated once there is space.
 
-import { isError } from '@queen-ts/base/internal';
-import { openSyncable } from '@queen-ts/storage/internal';
+import { isError } from '@queen-ts/base';
+import { openSyncable } from '@queen-ts/storage';
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 

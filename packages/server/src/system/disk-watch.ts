@@ -1,7 +1,7 @@
 // Checks this node's disk at least once a second, reports its usage to the disk gate, and maintains the reserve.
 
 import type { DiskGate } from '@queen-ts/cluster';
-import { readDiskSpace } from '@queen-ts/storage/internal';
+import { readDiskSpace } from '@queen-ts/storage';
 import type { Logger } from 'pino';
 import { DiskReserve, RESERVE_BYTES } from './disk-reserve.ts';
 

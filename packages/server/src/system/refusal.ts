@@ -1,6 +1,6 @@
 // Why a node did not start, as one line for the operator. An error that nobody foresaw keeps its stack.
 
-import { isError } from '@queen-ts/base/internal';
+import { isError } from '@queen-ts/base';
 import { HistoryConflictError } from '@queen-ts/cluster';
 import { StorageError } from '@queen-ts/storage';
 import { ConfigError } from '../config/config-error.ts';

@@ -1,6 +1,6 @@
 // Settings of V8 and Node that save CPU time in a node's own process (ADR 0090). None changes a result.
 
-import { provideAllocator } from '@queen-ts/base/internal';
+import { provideAllocator } from '@queen-ts/base';
 import { createHook } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
 

@@ -6,13 +6,13 @@ import type {
   PopOptions,
   ReadOptions,
   RequestOptions,
+  WaitMark,
   WaitOptions,
   WriteCommand,
 } from '@queen-ts/cluster';
-import type { WaitMark } from '@queen-ts/cluster/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { completed } from '@queen-ts/engine';
-import { BrokerError, PUSH_STATUS } from '@queen-ts/protocol';
+import { BrokerError, Calendar, PUSH_STATUS } from '@queen-ts/protocol';
 import type {
   Id128,
   Outcome,
@@ -21,7 +21,6 @@ import type {
   PushOutcome,
   ReceiptKey,
 } from '@queen-ts/protocol';
-import { Calendar } from '@queen-ts/protocol/internal';
 
 /** Stands in for a broker at the edge. Unset behaviour is an error that names the call. */
 export class FakeBroker implements Broker {

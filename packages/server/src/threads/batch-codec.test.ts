@@ -1,6 +1,6 @@
-import { SharedRing } from '@queen-ts/base/internal';
+import { SharedRing } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
-import { packPop, unpackPop } from '@queen-ts/protocol/internal';
+import { packPop, unpackPop } from '@queen-ts/protocol';
 import { POP_OUTCOME } from '@queen-ts/protocol/testing';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

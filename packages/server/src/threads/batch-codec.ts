@@ -7,9 +7,8 @@
 //
 // Bytes in a shared ring stay there. The batch has their address, and a reference that the reader releases (ADR 0076).
 
-import { assert, InvariantError } from '@queen-ts/base';
-import { setBytes } from '@queen-ts/base/internal';
-import type { SharedRing } from '@queen-ts/base/internal';
+import { assert, InvariantError, setBytes } from '@queen-ts/base';
+import type { SharedRing } from '@queen-ts/base';
 
 const TAG = {
   UNDEFINED: 0,

@@ -1,8 +1,8 @@
 // The core thread's handle on the checkpoint thread (checkpoint-worker.ts), which lives for one checkpoint.
 
-import { setBytes } from '@queen-ts/base/internal';
-import type { BatchEncoder } from '@queen-ts/cluster/internal';
-import type { RowBatch } from '@queen-ts/engine/internal';
+import { setBytes } from '@queen-ts/base';
+import type { BatchEncoder } from '@queen-ts/cluster';
+import type { RowBatch } from '@queen-ts/engine';
 import type { Worker } from 'node:worker_threads';
 import type { Config } from '../config/config.ts';
 import { useNativeCopy } from './rings.ts';

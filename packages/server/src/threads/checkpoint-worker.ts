@@ -1,8 +1,8 @@
 // The entry point of the checkpoint thread, which encodes the partitions and cursors of a large state (ADR 0007).
 
 import { ByteWriter } from '@queen-ts/base';
-import { writeRowBatch } from '@queen-ts/engine/internal';
-import type { RowBatch } from '@queen-ts/engine/internal';
+import { writeRowBatch } from '@queen-ts/engine';
+import type { RowBatch } from '@queen-ts/engine';
 import { parentPort } from 'node:worker_threads';
 
 const writer = new ByteWriter();

@@ -3,8 +3,7 @@
 import { UuidMinter } from '@queen-ts/base';
 import { decodeTask, Decoding, renderTask } from '@queen-ts/kafka/tasks';
 import type { DecodeResult, DecodeTask, RenderTask } from '@queen-ts/kafka/tasks';
-import { NO_OPENER } from '@queen-ts/protocol';
-import { prebuildPush } from '@queen-ts/protocol/internal';
+import { NO_OPENER, prebuildPush } from '@queen-ts/protocol';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
 import { paced } from '../system/paced.ts';

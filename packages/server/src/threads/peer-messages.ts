@@ -1,13 +1,14 @@
 // What the core thread and the peer thread exchange besides the transport's own messages.
 
-import type { RingMemory } from '@queen-ts/base/internal';
+import type { RingMemory } from '@queen-ts/base';
 import type {
+  FromTransport,
   PeerTls,
   TcpTransportOptions,
   TlsCredentials,
+  ToTransport,
   TransportEvent,
 } from '@queen-ts/cluster';
-import type { FromTransport, ToTransport } from '@queen-ts/cluster/internal';
 import type { Rings } from './rings.ts';
 
 /** The options of a transport that are plain data. */

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { PeerTls, TlsCredentials, TransportEvent } from '@queen-ts/cluster';
-import { TransportProxy } from '@queen-ts/cluster/internal';
+import { TransportProxy } from '@queen-ts/cluster';
 import type { Worker } from 'node:worker_threads';
 import { Channel } from './channel.ts';
 import type {

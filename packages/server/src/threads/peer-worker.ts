@@ -1,8 +1,7 @@
 // The entry point of the peer thread, which owns the connections to the other members: sockets, TLS, frames
 // and their checksums (ADR 0056).
 
-import { TcpTransport } from '@queen-ts/cluster';
-import { TransportHost } from '@queen-ts/cluster/internal';
+import { TcpTransport, TransportHost } from '@queen-ts/cluster';
 import { randomBytes } from 'node:crypto';
 import { parentPort, workerData } from 'node:worker_threads';
 import { SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from '../system/system.ts';

@@ -1,4 +1,4 @@
-import { setBytes, unshared } from '@queen-ts/base/internal';
+import { setBytes, unshared } from '@queen-ts/base';
 import { expect, test } from 'vitest';
 import { useNativeCopy } from './rings.ts';
 

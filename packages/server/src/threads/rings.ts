@@ -1,7 +1,7 @@
 // The shared memory through which the threads of a node pass payloads (ADR 0076).
 
-import { provideNativeCopy, SharedRing } from '@queen-ts/base/internal';
-import type { RingMemory } from '@queen-ts/base/internal';
+import { provideNativeCopy, SharedRing } from '@queen-ts/base';
+import type { RingMemory } from '@queen-ts/base';
 
 /** Entries are cached for long and requests are not, so one ring for both would fragment. */
 export interface Rings<Ring = SharedRing> {

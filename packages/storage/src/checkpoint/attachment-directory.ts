@@ -9,7 +9,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import { crc32 } from '@node-rs/crc32';
-import type { AttachmentSource } from '@queen-ts/base/internal';
+import type { AttachmentSource } from '@queen-ts/base';
 
 import { hasSystemCode } from '../errors.ts';
 import type { FailureLatch } from '../failure-latch.ts';

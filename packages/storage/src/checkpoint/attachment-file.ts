@@ -5,8 +5,8 @@ import { closeSync, openSync, read, readSync, statSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 import { crc32 } from '@node-rs/crc32';
-import type { Attachment } from '@queen-ts/base/internal';
-import { isOutOfFiles } from '@queen-ts/raft/internal';
+import type { Attachment } from '@queen-ts/base';
+import { isOutOfFiles } from '@queen-ts/raft';
 
 import { viewOf } from '../big-endian.ts';
 import { corruption, describeError } from '../errors.ts';

@@ -17,7 +17,7 @@ import type {
   LoadedCheckpoint,
   LogPosition,
 } from '@queen-ts/raft';
-import { isOutOfFiles } from '@queen-ts/raft/internal';
+import { isOutOfFiles } from '@queen-ts/raft';
 
 import { ATTACHMENT_DIRECTORY, AttachmentDirectory } from './attachment-directory.ts';
 import { exportCheckpoint } from './checkpoint-export.ts';

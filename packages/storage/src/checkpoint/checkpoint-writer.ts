@@ -6,9 +6,9 @@ import { dirname } from 'node:path';
 
 import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
-import type { AttachmentSource } from '@queen-ts/base/internal';
+import type { AttachmentSource } from '@queen-ts/base';
 import type { CheckpointMeta, CheckpointWriter, LogPosition } from '@queen-ts/raft';
-import { isOutOfFiles } from '@queen-ts/raft/internal';
+import { isOutOfFiles } from '@queen-ts/raft';
 
 import {
   CHECKPOINT_HEADER_BYTES,

@@ -1,7 +1,6 @@
 // The bound of the cache, and what it may not drop.
 
-import { randomBelow, SeededRng } from '@queen-ts/base';
-import { SharedRing } from '@queen-ts/base/internal';
+import { randomBelow, SeededRng, SharedRing } from '@queen-ts/base';
 import type { Entry } from '@queen-ts/raft';
 import { describe, expect, it } from 'vitest';
 

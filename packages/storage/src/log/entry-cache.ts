@@ -8,9 +8,8 @@
 //
 // A payload in shared memory stays there, and the cache holds a reference to it (ADR 0076).
 
-import { assert, Slab } from '@queen-ts/base';
-import { unshared } from '@queen-ts/base/internal';
-import type { SharedRing, StoredRange } from '@queen-ts/base/internal';
+import { assert, Slab, unshared } from '@queen-ts/base';
+import type { SharedRing, StoredRange } from '@queen-ts/base';
 import type { Entry, EntryType } from '@queen-ts/raft';
 
 import { ByteRing } from './byte-ring.ts';

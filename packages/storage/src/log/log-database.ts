@@ -10,7 +10,7 @@
 //   8       8     node id
 //   16      8     incarnation
 
-import { isError } from '@queen-ts/base/internal';
+import { isError } from '@queen-ts/base';
 import { crc32 } from '@node-rs/crc32';
 
 import { readU64, viewOf, writeU64 } from '../big-endian.ts';

@@ -4,9 +4,8 @@
 // log's start stay until the message store has moved them. If the log has a thread, that writes the batches.
 
 import { assert } from '@queen-ts/base';
-import type { StoredRange } from '@queen-ts/base/internal';
-import type { Entry, LogPosition, LogStore } from '@queen-ts/raft';
-import type { ColdReader, CompactedRecord } from '@queen-ts/raft/internal';
+import type { StoredRange } from '@queen-ts/base';
+import type { ColdReader, CompactedRecord, Entry, LogPosition, LogStore } from '@queen-ts/raft';
 
 import { writeAppendBatch } from './append-batch.ts';
 import type { AppendBatch } from './append-batch.ts';

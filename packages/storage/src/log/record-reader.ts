@@ -4,8 +4,7 @@
 // purged, and CORRUPTION otherwise.
 
 import { assert, Slab } from '@queen-ts/base';
-import type { Entry } from '@queen-ts/raft';
-import type { CompactedRecord } from '@queen-ts/raft/internal';
+import type { CompactedRecord, Entry } from '@queen-ts/raft';
 
 import { ChunkCache } from './chunk-cache.ts';
 import { corruption, describeError, StorageError } from '../errors.ts';

@@ -6,7 +6,7 @@ import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { isOutOfFiles } from '@queen-ts/raft/internal';
+import { isOutOfFiles } from '@queen-ts/raft';
 
 import { readDiskSpace } from '../disk-space.ts';
 import { corruption, describeError, hasSystemCode, StorageError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { isLaneSeries, ROW } from '@queen-ts/base/internal';
+import { isLaneSeries, ROW } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
 
 import { StorageError } from '../errors.ts';

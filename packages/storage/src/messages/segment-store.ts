@@ -1,12 +1,6 @@
 // The message store: retained messages in immutable segment files, outside the Raft log (ADR 0069).
 
-import type {
-  HeadMark,
-  MessageStore,
-  StoredRange,
-  StoreHost,
-  StoreStatus,
-} from '@queen-ts/base/internal';
+import type { HeadMark, MessageStore, StoredRange, StoreHost, StoreStatus } from '@queen-ts/base';
 
 import { Catalog, wrongSizes } from './catalog.ts';
 import type { CatalogBounds } from './catalog.ts';

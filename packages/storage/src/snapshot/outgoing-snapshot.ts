@@ -2,8 +2,7 @@
 // checkpoint's file, which stays readable through its handle when it is superseded. Every byte of a
 // record is verified before it is given out.
 
-import type { LogPosition, OutgoingSnapshot } from '@queen-ts/raft';
-import type { RecordFilter } from '@queen-ts/raft/internal';
+import type { LogPosition, OutgoingSnapshot, RecordFilter } from '@queen-ts/raft';
 import { SNAPSHOT_PIECE_BYTES_MAX } from '@queen-ts/raft';
 
 import type { OpenCheckpoint } from '../checkpoint/checkpoint-export.ts';

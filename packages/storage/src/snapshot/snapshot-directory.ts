@@ -4,8 +4,12 @@
 import { join } from 'node:path';
 
 import { assert } from '@queen-ts/base';
-import type { IncomingSnapshot, OutgoingSnapshot, SnapshotStore } from '@queen-ts/raft';
-import type { RecordFilter } from '@queen-ts/raft/internal';
+import type {
+  IncomingSnapshot,
+  OutgoingSnapshot,
+  RecordFilter,
+  SnapshotStore,
+} from '@queen-ts/raft';
 
 import type { CheckpointDirectory } from '../checkpoint/checkpoint-directory.ts';
 import { StorageError } from '../errors.ts';

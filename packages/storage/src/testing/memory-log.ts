@@ -2,7 +2,7 @@
 // package runs on it, so it must not import a test framework.
 
 import { assert } from '@queen-ts/base';
-import type { MessageStore, StoredRange } from '@queen-ts/base/internal';
+import type { MessageStore, StoredRange } from '@queen-ts/base';
 import { MemoryLogStore } from '@queen-ts/raft/memory-stores';
 import type { RetainedData } from '@queen-ts/raft/memory-stores';
 

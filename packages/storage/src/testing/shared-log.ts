@@ -2,7 +2,7 @@
 
 import type { Worker } from 'node:worker_threads';
 
-import { SharedRing } from '@queen-ts/base/internal';
+import { SharedRing } from '@queen-ts/base';
 import type { Entry } from '@queen-ts/raft';
 
 import type { Job, JobRequest } from '../log/thread/jobs.ts';

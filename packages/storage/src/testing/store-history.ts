@@ -1,8 +1,14 @@
 // A naive model for the message store: random entries, and a plain list of their pieces with the index at which each dies.
 
-import { randomBelow, SeededRng } from '@queen-ts/base';
-import { FAMILY, LANE_SERIES_FROM, RECORD_SERIES, ROW } from '@queen-ts/base/internal';
-import type { FoundBlock, Judge, StoredRange } from '@queen-ts/base/internal';
+import {
+  FAMILY,
+  LANE_SERIES_FROM,
+  randomBelow,
+  RECORD_SERIES,
+  ROW,
+  SeededRng,
+} from '@queen-ts/base';
+import type { FoundBlock, Judge, StoredRange } from '@queen-ts/base';
 import type { Entry } from '@queen-ts/raft';
 
 import { randomBytes } from './fixtures.ts';

@@ -2,8 +2,8 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { Pacer } from '@queen-ts/base/internal';
-import type { Judge, StoreHost } from '@queen-ts/base/internal';
+import { Pacer } from '@queen-ts/base';
+import type { Judge, StoreHost } from '@queen-ts/base';
 
 import { STORE_LIMITS_DEFAULT } from '../messages/limits.ts';
 import type { StoreLimits } from '../messages/limits.ts';

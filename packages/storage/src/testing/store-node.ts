@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, ok } from 'node:assert';
 
-import type { BlockQuery } from '@queen-ts/base/internal';
+import type { BlockQuery } from '@queen-ts/base';
 
 import { FailureLatch } from '../failure-latch.ts';
 import { inlineRunner } from '../messages/segment-work/runner.ts';

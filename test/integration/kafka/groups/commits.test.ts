@@ -2,11 +2,9 @@
 
 import { ByteWriter } from '@queen-ts/base';
 import { contentsOf } from '@queen-ts/cluster';
-import { completed, EngineRestorer } from '@queen-ts/engine';
-import { readKafkaGroups, readKafkaLag } from '@queen-ts/engine/internal';
+import { completed, EngineRestorer, readKafkaGroups, readKafkaLag } from '@queen-ts/engine';
 import { dump, EngineDriver, restoredFrom } from '@queen-ts/engine/testing';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, KAFKA_ROWS } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { Coordinator } from './coordinator.ts';
 

@@ -1,6 +1,6 @@
 // The consumer protocol on the Kafka port: patterns, errors, listings and offsets.
 
-import { LocalBroker } from '@queen-ts/cluster/internal';
+import { LocalBroker } from '@queen-ts/cluster';
 import {
   ADD_OFFSETS_TO_TXN,
   API_VERSIONS,

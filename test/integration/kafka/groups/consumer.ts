@@ -1,6 +1,6 @@
 // A member of the consumer protocol that talks to an engine's coordinator directly.
 
-import type { KafkaConsumerHeartbeat } from '@queen-ts/protocol/internal';
+import type { KafkaConsumerHeartbeat } from '@queen-ts/protocol';
 import type { Coordinator } from './coordinator.ts';
 
 type Fields = Partial<KafkaConsumerHeartbeat>;

@@ -1,17 +1,16 @@
 // Drives the group coordinator of an engine directly, with a manual clock. A replica checks every entry.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { completed } from '@queen-ts/engine';
-import type { EngineView } from '@queen-ts/engine';
 import {
+  completed,
   joinedGeneration,
   readKafkaCommits,
   readKafkaGroup,
   syncedAssignment,
-} from '@queen-ts/engine/internal';
+} from '@queen-ts/engine';
+import type { EngineView } from '@queen-ts/engine';
 import type { EngineDriver } from '@queen-ts/engine/testing';
-import type { Access } from '@queen-ts/protocol';
-import type { KafkaCommit, KafkaGroupOperation, KafkaJoin } from '@queen-ts/protocol/internal';
+import type { Access, KafkaCommit, KafkaGroupOperation, KafkaJoin } from '@queen-ts/protocol';
 
 /** One group, as one caller uses it. */
 export class Coordinator {

@@ -5,7 +5,7 @@
 
 import { ByteWriter, randomBelow, SeededRng } from '@queen-ts/base';
 import { dump, EngineDriver } from '@queen-ts/engine/testing';
-import { syncedAssignment } from '@queen-ts/engine/internal';
+import { syncedAssignment } from '@queen-ts/engine';
 import { ASSIGNMENT, Decoder, encode, FIXED, SUBSCRIPTION } from '@queen-ts/kafka/testing';
 import { expect, test } from 'vitest';
 import { testSeed } from '../../../support/seeds.ts';

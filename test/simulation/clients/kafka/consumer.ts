@@ -2,7 +2,7 @@
 // stalls beyond the rebalance timeout before a commit, and abandons connections whose heartbeats arrive late.
 // Every other commit has one of its earlier epochs, like one that crossed a heartbeat.
 
-import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
+import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol';
 import { TOPIC } from './connection.ts';
 import type { Connection } from './connection.ts';
 

@@ -3,13 +3,13 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { EngineView, Read } from '@queen-ts/engine';
-import { joinedGeneration, readKafkaCommits, syncedAssignment } from '@queen-ts/engine/internal';
+import { joinedGeneration, readKafkaCommits, syncedAssignment } from '@queen-ts/engine';
 import type {
   KafkaGroupError,
   KafkaGroupOperation,
   KafkaGroupOutcome,
   KafkaMemberClaim,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { TOPIC } from './connection.ts';
 import type { Connection } from './connection.ts';
 import { assignmentOf } from './group-history.ts';

@@ -3,7 +3,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { laneRecords, pushCommand } from '@queen-ts/engine/testing';
-import type { BatchResult } from '@queen-ts/protocol/internal';
+import type { BatchResult } from '@queen-ts/protocol';
 import { payloadWith, valueOf } from '../../facts/message-value.ts';
 import { LANES, TOPIC } from './connection.ts';
 import type { Connection } from './connection.ts';

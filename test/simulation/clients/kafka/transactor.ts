@@ -2,9 +2,9 @@
 // instances have one transactional id, so they fence each other.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { readKafkaCommits, readTransactionNumber } from '@queen-ts/engine/internal';
+import { readKafkaCommits, readTransactionNumber } from '@queen-ts/engine';
 import { laneRecords, pushCommand } from '@queen-ts/engine/testing';
-import type { KafkaTransactionOperation } from '@queen-ts/protocol/internal';
+import type { KafkaTransactionOperation } from '@queen-ts/protocol';
 import { payloadWith, valueOf } from '../../facts/message-value.ts';
 import type { Cluster } from '../../nodes/cluster.ts';
 import type { PortRequest } from '../port.ts';

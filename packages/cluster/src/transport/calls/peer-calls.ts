@@ -2,9 +2,8 @@
 // response is either a value with the log index that it depends on, or a BrokerError.
 
 import { CodecError } from '@queen-ts/base';
-import { BrokerError, ERRORS } from '@queen-ts/protocol';
+import { BrokerError, ERRORS, packPop, unpackPop } from '@queen-ts/protocol';
 import type { Command, ErrorCode, PopCommand, RequestId } from '@queen-ts/protocol';
-import { packPop, unpackPop } from '@queen-ts/protocol/internal';
 import type { MembershipChange, NodeId } from '@queen-ts/raft';
 import { decodeValue, encodeValue } from './peer-values.ts';
 import { PeerRequestError } from '../transport.ts';

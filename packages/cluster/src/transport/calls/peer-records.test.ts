@@ -1,9 +1,15 @@
 // A changed command or outcome would still be forwarded correctly, but slower: only this test notices.
 
-import { formatUuid, SeededRng, UuidMinter } from '@queen-ts/base';
-import { SharedRing } from '@queen-ts/base/internal';
-import { DEFAULT_TENANT, parseAck, parsePop, parsePush, partitionIdText } from '@queen-ts/protocol';
-import { parseLeaseAcks, prebuildPush } from '@queen-ts/protocol/internal';
+import { formatUuid, SeededRng, SharedRing, UuidMinter } from '@queen-ts/base';
+import {
+  DEFAULT_TENANT,
+  parseAck,
+  parseLeaseAcks,
+  parsePop,
+  parsePush,
+  partitionIdText,
+  prebuildPush,
+} from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { shareCall } from '../../member/shared-call.ts';
 import { TestMembers } from '../../testing/test-members.ts';

@@ -1,9 +1,8 @@
 // The requests of one connection that this node is serving. They are bounded, get one response
 // each, and are aborted when the caller is gone.
 
-import { InvariantError } from '@queen-ts/base';
+import { BusyMap, InvariantError } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
-import { BusyMap } from '@queen-ts/base/internal';
 import type { NodeId } from '@queen-ts/raft';
 import { Cancellation } from '../../broker/cancellation.ts';
 import type { RequestFrame, ResponseFrame, ResponseStatus } from '../codecs/request-codec.ts';

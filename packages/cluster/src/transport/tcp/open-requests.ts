@@ -2,7 +2,7 @@
 // the peer may have started on the request.
 
 import type { Clock } from '@queen-ts/base';
-import { BusyMap } from '@queen-ts/base/internal';
+import { BusyMap } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../../broker/broker.ts';
 import type { Scheduler } from '../../node/scheduler.ts';

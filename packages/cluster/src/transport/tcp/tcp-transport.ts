@@ -2,9 +2,8 @@
 // inbound connections it only responds. The reasons are in
 // docs/internals/adr/0006-peer-transport.md.
 
-import { assert, idsEqual } from '@queen-ts/base';
+import { assert, idsEqual, isError } from '@queen-ts/base';
 import type { Clock, Id128, Rng } from '@queen-ts/base';
-import { isError } from '@queen-ts/base/internal';
 import { channelOf } from '@queen-ts/raft';
 import type { Message, NodeId } from '@queen-ts/raft';
 import type { Scheduler } from '../../node/scheduler.ts';

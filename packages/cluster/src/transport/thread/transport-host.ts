@@ -2,8 +2,7 @@
 // handler, and keeps the proxy's copy of the status current.
 
 import { InvariantError, unreachable } from '@queen-ts/base';
-import type { Clock } from '@queen-ts/base';
-import type { SharedRing } from '@queen-ts/base/internal';
+import type { Clock, SharedRing } from '@queen-ts/base';
 import type { Message, NodeId } from '@queen-ts/raft';
 import { Cancellation } from '../../broker/cancellation.ts';
 import { CALL } from '../calls/peer-calls.ts';

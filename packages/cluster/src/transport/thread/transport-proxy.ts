@@ -1,9 +1,8 @@
 // The core thread's side of a transport that runs on another thread (transport-host.ts). It passes
 // calls on and keeps a copy of the transport's status. Limits, deadlines and retries are the transport's.
 
-import { assert, InvariantError, unreachable } from '@queen-ts/base';
+import { assert, InvariantError, isError, unreachable } from '@queen-ts/base';
 import type { Clock, Id128 } from '@queen-ts/base';
-import { isError } from '@queen-ts/base/internal';
 import type { Entry, Message, NodeId } from '@queen-ts/raft';
 import { Cancellation } from '../../broker/cancellation.ts';
 import type { PeerAddress } from '../addresses.ts';

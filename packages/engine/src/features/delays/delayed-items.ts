@@ -3,8 +3,12 @@
 
 import { decodeUtf8, formatUuid, hash128, parseUuid } from '@queen-ts/base';
 import {
+  DELAYED_KEY_PREFIX,
+  delayedIds,
+  delayedTimerKey,
   ID_WORDS,
   MINTED_TXN,
+  pendingUntil,
   PUSH_GROUP,
   PUSH_ITEM,
   PUSH_STATUS,
@@ -12,12 +16,6 @@ import {
   splitContent,
 } from '@queen-ts/protocol';
 import type { Id128, PushCommand, Refused } from '@queen-ts/protocol';
-import {
-  DELAYED_KEY_PREFIX,
-  delayedIds,
-  delayedTimerKey,
-  pendingUntil,
-} from '@queen-ts/protocol/internal';
 import { PushPlan } from '../../messaging/push/push-plan.ts';
 import { missingKey, sealingOf } from '../../messaging/push/sealing.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../../messaging/queues/create.ts';

@@ -2,9 +2,8 @@
 // the records of lanes can outlive it, so each is searched by name.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { BlockReader, isGranted } from '@queen-ts/protocol';
-import { LANE_RUN } from '@queen-ts/protocol/internal';
-import type { EntityCounts } from '@queen-ts/protocol/internal';
+import { BlockReader, isGranted, LANE_RUN } from '@queen-ts/protocol';
+import type { EntityCounts } from '@queen-ts/protocol';
 import { topicViewOf } from '../../messaging/lanes/queries.ts';
 import { eachSurvivor } from '../../messaging/lanes/read-survivors.ts';
 import { blockAt, sliceOf } from '../../messaging/lanes/read.ts';

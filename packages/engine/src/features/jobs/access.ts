@@ -1,8 +1,7 @@
 // Who may use a job. The grants for its queue and partition decide, and a job outside them does not exist.
 
 import type { Refused } from '@queen-ts/protocol';
-import { isGranted, shown } from '@queen-ts/protocol';
-import { allows } from '@queen-ts/protocol/internal';
+import { allows, isGranted, shown } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { adoptRow, unadoptedJob } from '../../migrations/job-adoption/index.ts';

@@ -1,8 +1,7 @@
 // Plans the cancellation, the progress and the completion of one job.
 
-import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import type { CommandOf, JobHolder, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
-import type { JobHolder } from '@queen-ts/protocol/internal';
 import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';

@@ -1,7 +1,7 @@
 // Changes the records of jobs with their messages. Deliveries, acks and removals name their cause. Whatever else
 // moves a cursor is seen by its effect, so no command can pass a job and leave it open.
 
-import { ACK_STATUS, EFFECT, EXIT } from '@queen-ts/protocol';
+import { ACK_STATUS, EFFECT, EXIT, jobIdIn } from '@queen-ts/protocol';
 import type {
   AckCommand,
   BlockSpan,
@@ -10,7 +10,6 @@ import type {
   Refused,
   SettleCommand,
 } from '@queen-ts/protocol';
-import { jobIdIn } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { isConflated } from '../../messaging/pop/leases.ts';
 import type {

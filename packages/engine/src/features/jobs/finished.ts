@@ -1,7 +1,7 @@
 // Removes the records of finished jobs before their time: on request, and beyond a queue's `keepFinishedJobs`.
 
 import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
-import { JOB_STATES } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
 import { byQueue, dueRows } from '../../state/background/due-rows.ts';
 import type { Owner } from '../../state/background/turn-index.ts';
 import type { BackgroundWork } from '../../state/background/work.ts';

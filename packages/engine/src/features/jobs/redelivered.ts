@@ -1,7 +1,12 @@
 // A seek can bring back the message of a job that has ended, or has moved to another place.
 
-import { BLOCK_FRAME, splitContent } from '@queen-ts/protocol';
-import { jobIdIn, jobTransactionId, originalIdOf } from '@queen-ts/protocol/internal';
+import {
+  BLOCK_FRAME,
+  jobIdIn,
+  jobTransactionId,
+  originalIdOf,
+  splitContent,
+} from '@queen-ts/protocol';
 import { transactionIdOf } from '../../messaging/dead-letters/record.ts';
 import { storedBlock } from '../../messaging/pop/spans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';

@@ -2,7 +2,7 @@
 // the entry is stored with its cause, and goes on in the next cycles. The stored sweeps of a queue keep their order.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import type { JobState } from '@queen-ts/protocol/internal';
+import type { JobState } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';

@@ -1,6 +1,6 @@
 // The assignors of the consumer protocol. Each gives every partition to one member that subscribes to its topic.
 
-import type { KafkaAssignor } from '@queen-ts/protocol/internal';
+import type { KafkaAssignor } from '@queen-ts/protocol';
 import { laneIn, partitionOf } from './partitions.ts';
 
 /** Equal subscriptions need one pass. Overlapping ones get closer to a balance with each. */

@@ -1,16 +1,15 @@
 // Plans the commits of Kafka groups and their removal, and tells retention how far the groups have read.
 
 import { utf8Size } from '@queen-ts/base';
-import { isGranted } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { isGranted, KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import type {
   KafkaCommit,
   KafkaGroupError,
   KafkaGroupOutcome,
   KafkaMemberClaim,
   KafkaPartition,
-} from '@queen-ts/protocol/internal';
+  Refused,
+} from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';

@@ -1,8 +1,6 @@
 // Plans ConsumerGroupHeartbeat, with which a member joins, subscribes, reports its partitions and leaves (ADR 0102).
 // A heartbeat that changes nothing has no effect.
 
-import type { Refused } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS, MEMBER_EPOCH } from '@queen-ts/protocol/internal';
 import type {
   KafkaConsumerHeartbeat,
   KafkaGroupError,
@@ -10,7 +8,9 @@ import type {
   KafkaMatches,
   KafkaOwnershipRow,
   KafkaSubscriptionRow,
-} from '@queen-ts/protocol/internal';
+  Refused,
+} from '@queen-ts/protocol';
+import { KAFKA_GROUP_LIMITS, MEMBER_EPOCH } from '@queen-ts/protocol';
 import { enrol, REBALANCE_TIMEOUT_MS_MIN, refuseMember, weighed } from './enrolment.ts';
 import { demandRepeat, fencingTokenOf } from './fencing.ts';
 import { convert } from './migration.ts';

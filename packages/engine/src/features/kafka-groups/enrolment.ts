@@ -1,7 +1,7 @@
 // Stores a member that joins or changes its subscription, with either protocol, within the limits of its group.
 
 import type { Refused } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import { isSameList, without } from './partitions.ts';
 import { beyondLimit } from './planned-group.ts';
 import type { PlannedGroup } from './planned-group.ts';

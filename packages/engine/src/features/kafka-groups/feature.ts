@@ -1,8 +1,7 @@
 // Connects Kafka's consumer groups to the engine (ADRs 0066 and 0102).
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { Refused } from '@queen-ts/protocol';
-import type { KafkaGroupCommand, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
+import type { KafkaGroupCommand, KafkaGroupOutcome, Refused } from '@queen-ts/protocol';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

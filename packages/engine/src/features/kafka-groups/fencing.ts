@@ -5,7 +5,7 @@ import type {
   KafkaConsumerHeartbeat,
   KafkaGroupOutcome,
   KafkaOwnershipRow,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { outcomeOf } from './planned-group.ts';
 import type { PlannedGroup } from './planned-group.ts';
 import { isClassic } from './state.ts';

@@ -1,8 +1,6 @@
 // Plans classic joins, syncs, heartbeats and leaves. A request that must wait gets its outcome at once, and the port
 // then waits for the group's rows to change (`waits.ts`). Every refusal comes before the first effect.
 
-import type { Refused } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
 import type {
   KafkaGroupError,
   KafkaGroupOutcome,
@@ -10,7 +8,9 @@ import type {
   KafkaMemberClaim,
   KafkaMemberName,
   KafkaSync,
-} from '@queen-ts/protocol/internal';
+  Refused,
+} from '@queen-ts/protocol';
+import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import { equalBytes } from '../../tables/bytes.ts';
 import { REBALANCE_TIMEOUT_MS_MIN, refuseMember, store, tooLarge, weighed } from './enrolment.ts';
 import type { Joining } from './enrolment.ts';

@@ -1,11 +1,7 @@
 // Lets classic members stay in a group that members of the consumer protocol join. The coordinator assigns for
 // them too: their heartbeat tells them to join again, their join reconciles, and their sync gets the result.
 
-import type {
-  KafkaGroupError,
-  KafkaGroupOutcome,
-  KafkaOwnershipRow,
-} from '@queen-ts/protocol/internal';
+import type { KafkaGroupError, KafkaGroupOutcome, KafkaOwnershipRow } from '@queen-ts/protocol';
 import { assignedIn, keptIn } from './classic-bytes.ts';
 import { enrol, weighed } from './enrolment.ts';
 import type { Joining } from './enrolment.ts';

@@ -1,12 +1,12 @@
 // Writes the rows of one Kafka group while the leader plans, and moves the group between its states.
 
-import type { Refused } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
 import type {
   KafkaGroupError,
   KafkaGroupOutcome,
   KafkaOwnershipRow,
-} from '@queen-ts/protocol/internal';
+  Refused,
+} from '@queen-ts/protocol';
+import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';

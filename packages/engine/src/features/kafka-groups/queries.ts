@@ -1,13 +1,12 @@
 // Reads of Kafka groups: their members, commits and lag. A caller with grants sees the groups whose topics it is granted.
 
-import { isGranted } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { isGranted, KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import type {
   KafkaCommitRow,
   KafkaGroupError,
   KafkaGroupRow,
   KafkaMemberClaim,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';

@@ -1,8 +1,8 @@
 // Moves one member of a `consumer` group towards its target. It first gives up what it must. Only then does it
 // get the new epoch, and those partitions of its target that no other member holds.
 
-import { MEMBER_EPOCH } from '@queen-ts/protocol/internal';
-import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
+import { MEMBER_EPOCH } from '@queen-ts/protocol';
+import type { KafkaOwnershipRow } from '@queen-ts/protocol';
 import { withNewToken } from './fencing.ts';
 import { byTopic, isSameList, queueIn, without } from './partitions.ts';
 import type { PlannedGroup } from './planned-group.ts';

@@ -5,9 +5,8 @@
 //   c, queue, lane, group  a commit; `i, group, queue, lane` indexes it, and `d, queue` marks it for removal
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
-import { tenantKey } from '@queen-ts/protocol';
-import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
-import type { KafkaMemberRow, KafkaRow } from '@queen-ts/protocol/internal';
+import { KAFKA_ROWS, tenantKey } from '@queen-ts/protocol';
+import type { KafkaMemberRow, KafkaRow } from '@queen-ts/protocol';
 import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';

@@ -1,8 +1,7 @@
 // Reads the rows of one Kafka group, and decides whether a caller with grants may use it.
 
 import { utf8Size } from '@queen-ts/base';
-import { isGranted } from '@queen-ts/protocol';
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import { isGranted, KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
 import type {
   KafkaCommitRow,
   KafkaGroupError,
@@ -11,7 +10,7 @@ import type {
   KafkaMemberName,
   KafkaOwnershipRow,
   KafkaSubscriptionRow,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { OrderedTable } from '../../tables/ordered-table.ts';

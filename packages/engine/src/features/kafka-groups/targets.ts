@@ -1,7 +1,7 @@
 // Computes which partitions each member of a `consumer` group should own, when its members or their topics change.
 
-import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
-import type { KafkaAssignor, KafkaOwnershipRow } from '@queen-ts/protocol/internal';
+import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol';
+import type { KafkaAssignor, KafkaOwnershipRow } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { assign } from './assignors.ts';
 import type { SubscribedTopic } from './assignors.ts';

@@ -1,7 +1,7 @@
 // The responses that joins and syncs wait for. Any member computes them from its own state, once that
 // includes the command. Each function returns undefined while the request must wait.
 
-import type { KafkaGroupError, KafkaMemberClaim } from '@queen-ts/protocol/internal';
+import type { KafkaGroupError, KafkaMemberClaim } from '@queen-ts/protocol';
 import type { EngineView } from '../../state/view.ts';
 import { classicBytes } from './classic-bytes.ts';
 import { byTopic } from './partitions.ts';

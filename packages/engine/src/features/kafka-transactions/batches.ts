@@ -1,15 +1,16 @@
 // Stages the record batches of an open transaction in the log, and later appends or drops them.
 
 import { assert } from '@queen-ts/base';
-import { BLOCK_HEADER_SIZE, PUSH_GROUP, SEALING } from '@queen-ts/protocol';
-import type { PushCommand, Refused } from '@queen-ts/protocol';
 import {
+  BLOCK_HEADER_SIZE,
   KAFKA_TRANSACTION_LIMITS,
   NO_LANE,
+  PUSH_GROUP,
   readStagedBatch,
+  SEALING,
   writeStagedBatch,
-} from '@queen-ts/protocol/internal';
-import type { BatchResult } from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
+import type { BatchResult, PushCommand, Refused } from '@queen-ts/protocol';
 import { newPartitionsOf } from '../../messaging/push/partition-room.ts';
 import { checkPush, planUnchargedPush } from '../../messaging/push/push.ts';
 import { sealingOf } from '../../messaging/push/sealing.ts';

@@ -1,7 +1,6 @@
 // Stages the offsets that a transaction commits for a group, and later stores or drops them.
 
-import type { Refused } from '@queen-ts/protocol';
-import type { KafkaGroupError, KafkaTransactionOffsets } from '@queen-ts/protocol/internal';
+import type { KafkaGroupError, KafkaTransactionOffsets, Refused } from '@queen-ts/protocol';
 import { chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';

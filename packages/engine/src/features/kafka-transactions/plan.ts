@@ -1,13 +1,13 @@
 // The transaction coordinator: it gives out epochs, fences old producers, and begins and ends transactions.
 
 import { isGranted } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
 import type {
   KafkaTransactionClaim,
   KafkaTransactionCommand,
   KafkaTransactionError,
   KafkaTransactionOutcome,
-} from '@queen-ts/protocol/internal';
+  Refused,
+} from '@queen-ts/protocol';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { isGroupName } from '../kafka-groups/stored-group.ts';

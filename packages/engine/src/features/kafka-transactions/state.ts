@@ -5,9 +5,8 @@
 //   o, id, group, queue, lane    a staged offset; `p, group, queue, lane, id` indexes it
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { KAFKA_TRANSACTION_ROWS } from '@queen-ts/protocol/internal';
-import type { KafkaTransactionRow } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, KAFKA_TRANSACTION_ROWS } from '@queen-ts/protocol';
+import type { KafkaTransactionRow } from '@queen-ts/protocol';
 import type { LiveRange } from '../../state/feature-types.ts';
 import type { State } from '../../state/state.ts';
 import { featureGrowth, StateBudget } from '../../state/state-budget.ts';

@@ -1,7 +1,13 @@
 // Plans the changes of keys and blocks.
 
-import type { CommandOf, ErrorCode, OutcomeFor, Refused } from '@queen-ts/protocol';
-import type { KeyChange, StoredKey } from '@queen-ts/protocol/internal';
+import type {
+  CommandOf,
+  ErrorCode,
+  KeyChange,
+  OutcomeFor,
+  Refused,
+  StoredKey,
+} from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { blockName, Keys } from './state.ts';
 

@@ -1,7 +1,6 @@
 // The keys and their blocks. Every thread of every node holds a copy, so both are few.
 
-import type { EffectOf } from '@queen-ts/protocol';
-import type { KeyTable, StoredKey } from '@queen-ts/protocol/internal';
+import type { EffectOf, KeyTable, StoredKey } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../state/view.ts';
 
 export class Keys {

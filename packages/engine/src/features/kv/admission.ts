@@ -1,8 +1,7 @@
 // The checks that refuse a whole KV or lock call: the operator's switch, the caller's grants and the reserved namespace.
 
-import { isGranted, LOCKS_NAMESPACE, storesValue } from '@queen-ts/protocol';
+import { isGranted, JOBS_NAMESPACE, LOCKS_NAMESPACE, storesValue } from '@queen-ts/protocol';
 import type { KvOp, Refused } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { unadoptedJob } from '../../migrations/job-adoption/index.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import type { KvCaller } from './rows.ts';

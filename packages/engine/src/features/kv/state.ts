@@ -4,9 +4,8 @@
 //   u56 version | u56 time of the last write in microseconds | JSON text
 
 import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, JOBS_NAMESPACE } from '@queen-ts/protocol';
 import type { EffectOf, KvRow } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { hasJobsInKv } from '../../migrations/old-versions/index.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';

@@ -3,8 +3,15 @@
 
 import { assert } from '@queen-ts/base';
 import { PUSH_GROUP } from '@queen-ts/protocol';
-import type { ErrorCode, OutcomeFor, PushCommand, Refused } from '@queen-ts/protocol';
-import type { BatchResult, ProduceBatch, ProduceCommand } from '@queen-ts/protocol/internal';
+import type {
+  BatchResult,
+  ErrorCode,
+  OutcomeFor,
+  ProduceBatch,
+  ProduceCommand,
+  PushCommand,
+  Refused,
+} from '@queen-ts/protocol';
 import { hasRoomForAll } from '../../messaging/push/partition-room.ts';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { checkPush, demandOf, planAdmittedPush } from '../../messaging/push/push.ts';

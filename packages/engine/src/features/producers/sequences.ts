@@ -2,7 +2,7 @@
 // (u32), the last five batches, newest first: first and last sequence number (u32 each), and base offset (u56), and
 // then the low 32 bits of their queue's number. One more byte marks a row from before a restore.
 
-import type { ProducerSequence } from '@queen-ts/protocol/internal';
+import type { ProducerSequence } from '@queen-ts/protocol';
 import { readU32, writeU32 } from '../../tables/bytes.ts';
 import { readU56, writeU56 } from '../../tables/page.ts';
 

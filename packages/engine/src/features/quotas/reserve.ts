@@ -1,7 +1,7 @@
 // The reserve beyond the state budget, and who has taken it (ADR 0104). Only the leader keeps these accounts. A new
 // leader starts without any, and divides what is still free.
 
-import { shareOf } from '@queen-ts/base/internal';
+import { shareOf } from '@queen-ts/base';
 import { accessKey } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Growth, Holder } from '../../state/state-budget.ts';

@@ -2,7 +2,7 @@
 // pauses and counts of failures stay.
 
 import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import { endFailurePause } from '../../messaging/flow-control/failure-pauses.ts';
 import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
 import { isLeased, readHandout, waiting } from '../../messaging/pop-mode/handout-row.ts';

@@ -1,7 +1,7 @@
 // Adjusts the schedules to a correction of the clock, in bounded steps. After a reset of a clock that was a year
 // ahead, every schedule would otherwise wait a year for its next run.
 
-import type { ScheduleProgress } from '@queen-ts/protocol/internal';
+import type { ScheduleProgress } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { occurrenceAfter, cycleDateMs, waitingFor } from './occurrences.ts';

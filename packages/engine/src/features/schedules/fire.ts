@@ -2,14 +2,13 @@
 // exactly once, whichever leader commits that entry.
 
 import { formatTimestampMs } from '@queen-ts/base';
-import { joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
-import { scheduleTxn } from '@queen-ts/protocol/internal';
+import { joinContent, PUSH_STATUS, scheduleTxn, SEALING } from '@queen-ts/protocol';
 import type {
+  Refused,
   ScheduleDefinition,
   ScheduleProgress,
   ScheduleRow,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { byQueue, dueRowOf, dueTenantsOf } from '../../state/background/due-rows.ts';
 import { indexedKey } from '../../state/background/turn-index.ts';
 import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';

@@ -1,6 +1,6 @@
 // Computes when a schedule fires, and counts the work that this takes. All times are dates in milliseconds.
 
-import type { ScheduleProgress, ScheduleTiming } from '@queen-ts/protocol/internal';
+import type { ScheduleProgress, ScheduleTiming } from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
 import { chargeWork } from '../../state/work.ts';
 import { Schedules } from './state.ts';

@@ -1,7 +1,7 @@
 // `skipIfUnfinished`: a schedule remembers the message of its last run, and skips occurrences until that is settled.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import type { ScheduleRow } from '@queen-ts/protocol';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';

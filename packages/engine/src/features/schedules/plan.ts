@@ -1,17 +1,17 @@
 // Creates, changes, pauses, runs and deletes schedules. Every refusal comes before the first effect.
 
 import { formatUuid } from '@queen-ts/base';
-import { isGranted, SEALING } from '@queen-ts/protocol';
-import type { OutcomeFor, Refused } from '@queen-ts/protocol';
-import { scheduleTxn } from '@queen-ts/protocol/internal';
+import { isGranted, scheduleTxn, SEALING } from '@queen-ts/protocol';
 import type {
+  OutcomeFor,
   PutScheduleCommand,
+  Refused,
   ScheduleCommand,
   ScheduleDefinition,
   ScheduleProgress,
   ScheduleRow,
   ScheduleTiming,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
 import { derivedId } from '../../messaging/push/single-push.ts';

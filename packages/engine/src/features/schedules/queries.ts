@@ -2,7 +2,7 @@
 
 import { cloneBytes } from '@queen-ts/base';
 import { isGranted } from '@queen-ts/protocol';
-import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import type { ScheduleRow } from '@queen-ts/protocol';
 import { indexedKey } from '../../state/background/turn-index.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import type { Row } from '../../tables/page.ts';

@@ -2,9 +2,8 @@
 // replicated calendar, not a log time. The value is described in docs/internals/format/entry.md.
 
 import { assert, ByteReader, ByteWriter } from '@queen-ts/base';
-import type { EffectOf } from '@queen-ts/protocol';
-import { MISSED_POLICIES } from '@queen-ts/protocol/internal';
-import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import type { EffectOf, ScheduleRow } from '@queen-ts/protocol';
+import { MISSED_POLICIES } from '@queen-ts/protocol';
 import { TurnIndex } from '../../state/background/turn-index.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';

@@ -1,9 +1,7 @@
 // The run of a schedule that submits a job.
 
-import { SEALING } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
-import { JOB_LIFETIMES, jobTransactionId, mintedJobId } from '@queen-ts/protocol/internal';
-import type { ScheduleDefinition } from '@queen-ts/protocol/internal';
+import { JOB_LIFETIMES, jobTransactionId, mintedJobId, SEALING } from '@queen-ts/protocol';
+import type { Refused, ScheduleDefinition } from '@queen-ts/protocol';
 import { derivedId } from '../../messaging/push/single-push.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { LEADER_LACKS_KEY, sealAgain } from '../jobs/records/secrets.ts';

@@ -2,8 +2,7 @@
 
 import { formatUuid, uuidTimeMs } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
-import { BrokerError } from '@queen-ts/protocol';
-import { handedOver } from '@queen-ts/protocol/internal';
+import { BrokerError, handedOver } from '@queen-ts/protocol';
 import { hasGenerations } from '../../migrations/old-versions/index.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView } from '../../state/view.ts';

@@ -13,9 +13,8 @@ import {
   uint,
   UINT,
 } from '@queen-ts/base/testing/generators';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { JOB_STATES, MISSED_POLICIES, POOL_LIMITS } from '@queen-ts/protocol/internal';
-import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, JOB_STATES, MISSED_POLICIES, POOL_LIMITS } from '@queen-ts/protocol';
+import type { ScheduleRow } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import type { Mark } from '../../state/erasure-marks.ts';
 import type { Survivor } from '../../state/survivors.ts';

@@ -2,8 +2,7 @@
 // node limits.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { EFFECT, EntryHeadReader, nextStep, SEALING } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
+import { EFFECT, EntryHeadReader, nextStep, SEALING, singleEffects } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
 import { liveRanges } from '../../testing/live-ranges.ts';

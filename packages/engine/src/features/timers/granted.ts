@@ -2,7 +2,7 @@
 // with the names of a request.
 
 import type { Refused, TimerAddress } from '@queen-ts/protocol';
-import { allows } from '@queen-ts/protocol/internal';
+import { allows } from '@queen-ts/protocol';
 import type { Scope } from '../../state/tenancy/scope.ts';
 
 /** It does not name the partition, which belongs to someone else. */

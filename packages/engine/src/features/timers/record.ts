@@ -8,7 +8,7 @@
 import { ByteReader, CodecError, readIdBytes, writeIdBytes } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/protocol';
-import { POOL_LIMITS } from '@queen-ts/protocol/internal';
+import { POOL_LIMITS } from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
 import type { TimerRow } from './state.ts';
 

@@ -1,7 +1,7 @@
 // Removes the delayed messages of a queue in steps, for a purge or a deletion. Timers fire and pushes arrive between
 // the steps, so the leader keeps each removal's progress. A new leader starts the command again.
 
-import { DELAYED_KEY_PREFIX, delayedTimerKey } from '@queen-ts/protocol/internal';
+import { DELAYED_KEY_PREFIX, delayedTimerKey } from '@queen-ts/protocol';
 import type { QueueMessages } from '../../state/feature.ts';
 import type { Removal, RemovalStep } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

@@ -1,9 +1,8 @@
 // Explains one group in one partition: its position, lease and failures, and what it waits for.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import type { Id128 } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
-import type { ScopedPause } from '@queen-ts/protocol/internal';
+import type { Id128, ScopedPause } from '@queen-ts/protocol';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';

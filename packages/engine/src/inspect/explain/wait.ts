@@ -2,8 +2,8 @@
 // order of a claim (`messaging/pop/claim.ts`, `messaging/pop-mode/claim.ts`), but use no timers, so
 // every member gives the same result.
 
-import type { Rate } from '@queen-ts/protocol/internal';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import type { Rate } from '@queen-ts/protocol';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { keyUseAt } from '../../messaging/pools/queries.ts';
 import type { PartitionOfGroup } from '../../messaging/pools/queries.ts';

@@ -1,8 +1,7 @@
 // Reads the positions and lag of consumer groups (wire contract §9).
 
-import type { Id128, RequestId } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
-import type { SubscriptionStart } from '@queen-ts/protocol/internal';
+import type { Id128, RequestId, SubscriptionStart } from '@queen-ts/protocol';
+import { SUBSCRIPTION_START } from '@queen-ts/protocol';
 import { queuesOfGroup } from '../../messaging/groups/queries.ts';
 import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import { memoryOf } from '../../messaging/requests/repeats.ts';

@@ -2,10 +2,8 @@
 // the transaction ids of clients, but it has no generated ones.
 
 import { parseUuid } from '@queen-ts/base';
-import { PUSH_GROUP } from '@queen-ts/protocol';
-import type { PushCommand } from '@queen-ts/protocol';
-import { firstLinkOf } from '@queen-ts/protocol/internal';
-import type { LinkedMessage, PushLink } from '@queen-ts/protocol/internal';
+import { firstLinkOf, PUSH_GROUP } from '@queen-ts/protocol';
+import type { LinkedMessage, PushCommand, PushLink } from '@queen-ts/protocol';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';

@@ -1,7 +1,6 @@
 // Finds the messages that links name.
 
-import type { BlockRecord } from '@queen-ts/protocol';
-import type { PushLink } from '@queen-ts/protocol/internal';
+import type { BlockRecord, PushLink } from '@queen-ts/protocol';
 import { MESSAGE_OVERHEAD_BYTES, spanOf, storedBlock } from '../../messaging/pop/spans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import type { EngineView, Read } from '../../state/view.ts';

@@ -1,8 +1,7 @@
 // Metrics of the groups that are in pop mode, or that were in it or tried to enter it while this
 // node led.
 
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
-import { tenantField } from '@queen-ts/protocol';
+import { SUSPENDED_US, tenantField } from '@queen-ts/protocol';
 import { largerHold, retentionHoldOf } from '../../messaging/pop-mode/retention-hold.ts';
 import type { RetentionHold } from '../../messaging/pop-mode/retention-hold.ts';
 import type { GroupState } from '../../state/queue-state.ts';

@@ -1,10 +1,8 @@
 // Reads a page of the feed: the pushes of a tenant in commit order (wire contract §27.2, ADR 0091).
 
 import { Fifo } from '@queen-ts/base';
-import { isGranted, payloadOf } from '@queen-ts/protocol';
-import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
-import { Candidate, FeedWriter, isPlaceholder } from '@queen-ts/protocol/internal';
-import type { Filter } from '@queen-ts/protocol/internal';
+import { Candidate, FeedWriter, isGranted, isPlaceholder, payloadOf } from '@queen-ts/protocol';
+import type { Filter, Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { continuedIndex, isHandedOver } from '../../features/site/generations.ts';
 import { SiteState } from '../../features/site/state.ts';
 import { AppendJournal, STAMP_SLACK_US, startOf } from '../../state/routing/append-list.ts';

@@ -1,8 +1,7 @@
 // What listings, metrics and erasures need to know about routes.
 
-import { isGranted } from '@queen-ts/protocol';
-import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
-import type { Where } from '@queen-ts/protocol/internal';
+import { isGranted, whereText, withMeantNumbers } from '@queen-ts/protocol';
+import type { Where } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import {

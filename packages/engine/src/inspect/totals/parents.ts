@@ -1,6 +1,6 @@
 // The lag of a group without the jobs that wait for their children (ADR 0110). No worker can shorten that wait.
 
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import { Jobs } from '../../features/jobs/records/state.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { BucketTable } from '../../state/totals/bucket-table.ts';

@@ -1,7 +1,6 @@
 // Acks by lease: the same state as an ack of every message, and what only they can say.
 
-import { ACK_ERROR } from '@queen-ts/protocol';
-import { EXCEPTION_STATUS } from '@queen-ts/protocol/internal';
+import { ACK_ERROR, EXCEPTION_STATUS } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { ackCommand } from '../../testing/commands.ts';
 import { data, GROUP, item, withMessages } from '../../testing/deliveries.ts';

@@ -1,14 +1,13 @@
 // Acks by lease (wire contract §3.5). The lease leads to its cursors and an exception names its offset, so no
 // message is searched for. Each partition is then settled as an ack of all its messages would settle it.
 
-import { ACK_ERROR, ACK_STATUS } from '@queen-ts/protocol';
-import { EXCEPTION_STATUS } from '@queen-ts/protocol/internal';
+import { ACK_ERROR, ACK_STATUS, EXCEPTION_STATUS } from '@queen-ts/protocol';
 import type {
   AckLeasesCommand,
   AckLeasesOutcome,
   LeaseAck,
   LeaseException,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import type { EngineFeature } from '../../state/feature.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { PREFETCH_ROWS, prefetchCursors } from '../../state/prefetch.ts';

@@ -1,9 +1,8 @@
 // Files a dead letter: the message is copied into this entry's payload as a block of one message,
 // so that retention of the original cannot remove it. The error text follows the block.
 
-import { EFFECT, TRANSACTION_ID_BYTES_MAX } from '@queen-ts/protocol';
+import { copyMessage, copySizeMax, EFFECT, TRANSACTION_ID_BYTES_MAX } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
-import { copyMessage, copySizeMax } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, partitionWork, WORK } from '../../state/work.ts';

@@ -1,9 +1,8 @@
 // `deadLetterNoticeQueue`: the entry that files a dead letter also appends a message about it to another queue.
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { SEALING } from '@queen-ts/protocol';
+import { originalIdOf, SEALING } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
-import { originalIdOf } from '@queen-ts/protocol/internal';
 import { PARTITIONS_FULL } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';

@@ -8,12 +8,14 @@ import {
   EFFECT,
   joinContent,
   nameBudgetError,
+  NO_LANE,
+  originalIdOf,
   PUSH_STATUS,
   SEALING,
   splitTenantKey,
+  withOriginalId,
 } from '@queen-ts/protocol';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
-import { NO_LANE, withOriginalId, originalIdOf } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { planPush } from '../push/push.ts';

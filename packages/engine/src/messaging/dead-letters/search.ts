@@ -1,7 +1,7 @@
 // One bounded step of a search for dead letters. Their numbers grow with the failure time, so a
 // range of numbers both tracks the search's position and excludes later failures.
 
-import { substringTest } from '@queen-ts/base/internal';
+import { substringTest } from '@queen-ts/base';
 import type { DeadLetterRange, Id128 } from '@queen-ts/protocol';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';

@@ -1,7 +1,6 @@
 // Plans pauses, resumptions and changes of limits, and removes the buckets that are full again.
 
-import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
-import type { GroupLimits, Pause, Rate } from '@queen-ts/protocol/internal';
+import type { CommandOf, GroupLimits, OutcomeFor, Pause, Rate, Refused } from '@queen-ts/protocol';
 import { NO_LIMITS, pauseEndUs } from '../../state/flow-controls.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';

@@ -2,8 +2,7 @@
 // before the group claims, and takes tokens for what was claimed. A pop that is held back sets the timer or flag that
 // will wake it, so nothing polls.
 
-import type { EmptyReason } from '@queen-ts/protocol';
-import type { Rate } from '@queen-ts/protocol/internal';
+import type { EmptyReason, Rate } from '@queen-ts/protocol';
 import { inFlightOf } from '../../state/flow-controls.ts';
 import type { LimitReason } from '../../state/flow-controls.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

@@ -3,7 +3,7 @@
 
 import { InvariantError } from '@queen-ts/base';
 import { ZERO_ID } from '@queen-ts/protocol';
-import type { CursorsCompleteEffect, CursorsLeaseEffect } from '@queen-ts/protocol/internal';
+import type { CursorsCompleteEffect, CursorsLeaseEffect } from '@queen-ts/protocol';
 import { groupByNumber, partitionRowByNumber } from '../../state/invariants.ts';
 import { PREFETCH_ROWS, prefetchNumbered } from '../../state/prefetch.ts';
 import type { GroupState } from '../../state/queue-state.ts';

@@ -1,10 +1,13 @@
 // Creates groups on their first pop, and decides where new cursors start (wire contract §2.3,
 // §2.4).
 
-import { EFFECT, NAME_BUDGET_BYTES, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import type { PopCommand, Refused, Subscription } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
-import type { SubscriptionStart } from '@queen-ts/protocol/internal';
+import {
+  EFFECT,
+  NAME_BUDGET_BYTES,
+  QUEUE_MODE_GROUP,
+  SUBSCRIPTION_START,
+} from '@queen-ts/protocol';
+import type { PopCommand, Refused, Subscription, SubscriptionStart } from '@queen-ts/protocol';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';

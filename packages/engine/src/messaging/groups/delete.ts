@@ -1,8 +1,7 @@
 // Deletion of a group of a queue: its cursors, then its registration.
 
-import { EFFECT } from '@queen-ts/protocol';
+import { EFFECT, SUBSCRIPTION_START } from '@queen-ts/protocol';
 import type { DeleteGroupCommand, DeleteGroupOutcome } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import { PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';

@@ -1,9 +1,8 @@
 // Changes a group's stored subscription. Partitions without a cursor start at the new timestamp.
 
 import { assert } from '@queen-ts/base';
-import { EFFECT, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { EFFECT, QUEUE_MODE_GROUP, SUBSCRIPTION_START } from '@queen-ts/protocol';
 import type { SubscribeCommand, SubscribeOutcome } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { chargeWork, COST_BYTES_PER_WORK, STEP_WORK } from '../../state/work.ts';

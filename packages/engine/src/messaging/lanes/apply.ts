@@ -1,9 +1,8 @@
 // Applies the effects of lanes, and finds the parts of an entry's payload that a lane keeps on disk.
 
 import { assert, InvariantError, utf8Size } from '@queen-ts/base';
-import type { EffectOf } from '@queen-ts/protocol';
-import { NO_TIMESTAMP } from '@queen-ts/protocol/internal';
-import type { LaneAppendsEffect } from '@queen-ts/protocol/internal';
+import type { EffectOf, LaneAppendsEffect } from '@queen-ts/protocol';
+import { NO_TIMESTAMP } from '@queen-ts/protocol';
 import type { LiveRange } from '../../state/feature-types.ts';
 import { queueByNumber } from '../../state/invariants.ts';
 import { LANE_COLUMNS } from '../../state/lanes.ts';

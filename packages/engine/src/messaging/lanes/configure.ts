@@ -1,9 +1,8 @@
 // Creates and changes topics for the Kafka port. The options go the way of `/configure`, and Kafka's other configs
 // are stored beside the queue, in the same entry.
 
-import { implicitQueueOptions } from '@queen-ts/protocol';
+import { implicitQueueOptions, TOPIC_LIMITS } from '@queen-ts/protocol';
 import type { CommandOf, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
-import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { namedBytes } from '../../state/tenancy/object-bytes.ts';

@@ -1,7 +1,6 @@
 // Measures what a push would add to the lanes of its topics, for the check of a quota.
 
-import { PUSH_GROUP } from '@queen-ts/protocol';
-import { LANE_SIZE_MAX, laneNumber, NO_LANE } from '@queen-ts/protocol/internal';
+import { LANE_SIZE_MAX, laneNumber, NO_LANE, PUSH_GROUP } from '@queen-ts/protocol';
 import { nextLinksSizeMax } from '../../state/block-links.ts';
 import type { State } from '../../state/state.ts';
 import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';

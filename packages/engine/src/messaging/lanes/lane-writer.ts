@@ -2,21 +2,23 @@
 // block for each lane that the push touched, and one effect for each topic. It makes no object for a block or message.
 
 import { assert } from '@queen-ts/base';
-import { BLOCK_LINKS_SIZE_MAX, EFFECT, PUSH_GROUP, PUSH_ITEM } from '@queen-ts/protocol';
-import type { PushCommand } from '@queen-ts/protocol';
 import {
+  BLOCK_LINKS_SIZE_MAX,
+  EFFECT,
   LANE_RUN,
   laneNumber,
   laneOf,
   NO_LANE,
   NO_TIMESTAMP,
+  PUSH_GROUP,
+  PUSH_ITEM,
   recordTimestamp,
   TOPIC_LIMITS,
   writeLaneHeader,
   writeLanePointer,
   writeLaneRun,
-} from '@queen-ts/protocol/internal';
-import type { LaneAppendsEffect } from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
+import type { LaneAppendsEffect, PushCommand } from '@queen-ts/protocol';
 import { writeNextLinks } from '../../state/block-links.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';

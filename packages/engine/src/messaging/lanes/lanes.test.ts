@@ -1,7 +1,7 @@
 // What writers add to the lanes of a topic, and what reads find there.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { laneOf } from '@queen-ts/protocol/internal';
+import { laneOf } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { completed } from '../../state/view.ts';
 import { pushCommand } from '../../testing/commands.ts';

@@ -1,8 +1,7 @@
 // Reads the compacted part of a lane, which lies before its first block. Removed offsets become void runs.
 
-import { ByteWriter } from '@queen-ts/base';
-import { LANE_SERIES_FROM } from '@queen-ts/base/internal';
-import { LANE_RUN, laneNumber } from '@queen-ts/protocol/internal';
+import { ByteWriter, LANE_SERIES_FROM } from '@queen-ts/base';
+import { LANE_RUN, laneNumber } from '@queen-ts/protocol';
 import { ErasureMarks } from '../../state/erasure-marks.ts';
 import { scanRows } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';

@@ -1,7 +1,7 @@
 // Reads a lane from an offset on. It reads lane blocks only, and returns where the messages lie in the log.
 
 import type { BlockRecord } from '@queen-ts/protocol';
-import { LANE_RUN, readLaneRuns } from '@queen-ts/protocol/internal';
+import { LANE_RUN, readLaneRuns } from '@queen-ts/protocol';
 import { ErasureMarks } from '../../state/erasure-marks.ts';
 import type { State } from '../../state/state.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';

@@ -1,7 +1,6 @@
 // When records leave a lane, and what the lane keeps on disk and in a quota until then.
 
-import { nextStep } from '@queen-ts/protocol';
-import { TRIM_ERROR } from '@queen-ts/protocol/internal';
+import { nextStep, TRIM_ERROR } from '@queen-ts/protocol';
 import { describe, expect, test, vi } from 'vitest';
 import { readBackupFilter } from '../../store/backup-filter.ts';
 import { completed } from '../../state/view.ts';

@@ -3,15 +3,14 @@
 // removed does the search go on from there, header by header. Survivors of compaction are scanned, and after the
 // blocks, because a record may become one meanwhile.
 
-import { BlockReader } from '@queen-ts/protocol';
-import type { BlockRecord } from '@queen-ts/protocol';
 import {
+  BlockReader,
   LANE_RUN,
   NO_TIMESTAMP,
   readLaneHeader,
   recordTimestamp,
-} from '@queen-ts/protocol/internal';
-import type { LaneHeader } from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
+import type { BlockRecord, LaneHeader } from '@queen-ts/protocol';
 import { ErasureMarks } from '../../state/erasure-marks.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';

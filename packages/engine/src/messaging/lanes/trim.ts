@@ -2,7 +2,7 @@
 // how many blocks and bytes precede it, so a trim needs one look-up, however much it removes.
 
 import type { BlockRecord, CommandOf, OutcomeFor } from '@queen-ts/protocol';
-import { readLaneHeader, TRIM_ERROR } from '@queen-ts/protocol/internal';
+import { readLaneHeader, TRIM_ERROR } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';

@@ -1,7 +1,7 @@
 // Claims for a group of a pool: from its flows in their order, and within the limits of each key and of the total.
 
 import type { EmptyReason } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { TOTAL } from '../../state/pools/keys.ts';
 import type { Member, Room } from '../../state/pools/pool.ts';

@@ -1,10 +1,8 @@
 // Plans the changes of pools, of the overrides of their keys, and of their pauses.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { isGranted, shown } from '@queen-ts/protocol';
-import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
-import { KeyPattern, allows, partitionsOfKey } from '@queen-ts/protocol/internal';
-import type { PoolDefinition } from '@queen-ts/protocol/internal';
+import { allows, isGranted, KeyPattern, partitionsOfKey, shown } from '@queen-ts/protocol';
+import type { CommandOf, OutcomeFor, PoolDefinition, Refused } from '@queen-ts/protocol';
 import { pauseEndUs } from '../../state/flow-controls.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { POOL_ROW, PoolDefinitions, poolRowKey } from '../../state/pools/definitions.ts';

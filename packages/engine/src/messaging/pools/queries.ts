@@ -1,14 +1,15 @@
 // Reads pools, and what their keys use.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
 import type {
+  CommandOf,
   KeyOverride,
   KeyUse,
+  OutcomeFor,
   Pause,
   PoolDefinition,
   SlotHolder,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { pauseEndUs } from '../../state/flow-controls.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { POOL_ROW, PoolDefinitions, parseRow, poolRowKey } from '../../state/pools/definitions.ts';

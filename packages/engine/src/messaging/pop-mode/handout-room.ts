@@ -1,8 +1,8 @@
 // The caps on a partition's hand-outs: the group's options, and the limit on the unsettled messages
 // of all groups, of which each tenant, queue, group and partition has a share (ADR 0020).
 
-import { shareOf } from '@queen-ts/base/internal';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { shareOf } from '@queen-ts/base';
+import { SUSPENDED_US } from '@queen-ts/protocol';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';

@@ -2,8 +2,7 @@
 // receiving node has already made the checks that need no state.
 
 import { EXIT, ID_WORDS, RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
-import type { ReceiptCode } from '@queen-ts/protocol';
-import type { PartitionColumn } from '@queen-ts/protocol/internal';
+import type { PartitionColumn, ReceiptCode } from '@queen-ts/protocol';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';

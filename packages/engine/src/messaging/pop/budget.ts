@@ -2,7 +2,7 @@
 // `first-deliveries.ts` and `claim.ts`, ask here.
 
 import type { PopCommand } from '@queen-ts/protocol';
-import { JOB_LIMITS } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS } from '@queen-ts/protocol';
 import { CLAIMED_PARTITIONS_MAX, CONFLATED_WIDTH_MAX } from '../../state/limits.ts';
 import type { JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

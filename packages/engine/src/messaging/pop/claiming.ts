@@ -1,7 +1,6 @@
 // The state of a pop while it is planned, and which messages of a partition it may see (wire contract §2.5).
 
-import type { Claim, EmptyReason, PopCommand } from '@queen-ts/protocol';
-import type { Rate, ScopedPause } from '@queen-ts/protocol/internal';
+import type { Claim, EmptyReason, PopCommand, Rate, ScopedPause } from '@queen-ts/protocol';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { deferUntil } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';

@@ -2,7 +2,7 @@
 // that it delivers, so an ack of its last message ends its lease.
 
 import type { BlockSpan, Claim, PopOutcome } from '@queen-ts/protocol';
-import { JOB_LIMITS } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS } from '@queen-ts/protocol';
 import type { GroupAt, JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { WORK, chargeWork } from '../../state/work.ts';

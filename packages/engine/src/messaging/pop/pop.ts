@@ -2,9 +2,8 @@
 // contract §2). The broker, and not the engine, keeps long polls waiting.
 
 import { assert, encodeUtf8, unreachable } from '@queen-ts/base';
-import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { mayRegister, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { EmptyReason, PopCommand, PopOutcome, Refused } from '@queen-ts/protocol';
-import { mayRegister } from '@queen-ts/protocol/internal';
 import { newCursor } from '../../state/cursors.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
 import { changingPools } from '../../state/pools/running.ts';

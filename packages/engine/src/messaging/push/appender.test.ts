@@ -1,7 +1,6 @@
 // What a push writes to the log, and that full and single blocks work in one partition.
 
-import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
+import { EFFECT, EntryHeadReader, singleEffects } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
 import { checkTotals, EngineDriver } from '../../testing.ts';

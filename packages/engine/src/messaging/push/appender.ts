@@ -1,8 +1,14 @@
 // Writes the blocks of a push side by side into the entry's payload, and emits one effect for all of them.
 
 import { EFFECT, SEALING, writeBlock } from '@queen-ts/protocol';
-import type { BlockSource, EncodedLinks, LinkedBlock, PushCommand } from '@queen-ts/protocol';
-import type { AppendsEffect, PrebuiltBody } from '@queen-ts/protocol/internal';
+import type {
+  AppendsEffect,
+  BlockSource,
+  EncodedLinks,
+  LinkedBlock,
+  PrebuiltBody,
+  PushCommand,
+} from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { laneWriterOf } from '../lanes/lane-writer.ts';
 import type { LaneWriter } from '../lanes/lane-writer.ts';

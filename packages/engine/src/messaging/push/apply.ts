@@ -2,9 +2,8 @@
 // and the clients' transaction ids are remembered for deduplication.
 
 import { InvariantError } from '@queen-ts/base';
-import { BLOCK_FLAG, BlockReader, ID_WORDS, payloadOf } from '@queen-ts/protocol';
-import { BlockLayout } from '@queen-ts/protocol/internal';
-import type { AppendsEffect } from '@queen-ts/protocol/internal';
+import { BLOCK_FLAG, BlockLayout, BlockReader, ID_WORDS, payloadOf } from '@queen-ts/protocol';
+import type { AppendsEffect } from '@queen-ts/protocol';
 import { hasLinkKeys } from '../../migrations/old-versions/index.ts';
 import type { DedupIndex } from '../../tables/dedup-index.ts';
 import { partitionRowByNumber } from '../../state/invariants.ts';

@@ -2,7 +2,7 @@
 // parts of the filter, and the list of blocks. A start reads all but the blocks.
 
 import { assert, ByteReader, ByteWriter } from '@queen-ts/base';
-import type { Attachment, AttachmentSource } from '@queen-ts/base/internal';
+import type { Attachment, AttachmentSource } from '@queen-ts/base';
 import { RECORD, STORED_PIECE_BYTES_MAX, takePiece } from '../../state/checkpoint-format.ts';
 import { SHARED_CLASS } from '../../state/remembered-ids.ts';
 import type { RememberedIds } from '../../state/remembered-ids.ts';

@@ -2,7 +2,7 @@
 // at offset 0, so a writer with a stale view would meet its condition a second time.
 
 import type { Effect } from '@queen-ts/protocol';
-import { allows } from '@queen-ts/protocol/internal';
+import { allows } from '@queen-ts/protocol';
 import { leavesOffsetsUnmarked } from '../../migrations/old-versions/index.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';

@@ -2,9 +2,8 @@
 // on, the index also has each link under a key that includes its message id (ADR 0096).
 
 import { decodeUtf8 } from '@queen-ts/base';
-import { headersSizeAt, ID_WORDS } from '@queen-ts/protocol';
+import { HEADERS_PREFIX_SIZE, headersSizeAt, ID_WORDS, LINK_HEADER } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
-import { HEADERS_PREFIX_SIZE, LINK_HEADER } from '@queen-ts/protocol/internal';
 import type { DedupIndex } from '../../tables/dedup-index.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';

@@ -1,7 +1,7 @@
 // The leader's check of links. The receiving node has copied their messages, which may have been removed since.
 
-import { allows } from '@queen-ts/protocol/internal';
-import type { PushLink } from '@queen-ts/protocol/internal';
+import { allows } from '@queen-ts/protocol';
+import type { PushLink } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { hasLostFilter } from '../../state/routing/deleted-filters.ts';
 import type { QueueState } from '../../state/queue-state.ts';

@@ -1,7 +1,6 @@
 // A prebuilt push must give the same entries and results as the push that it was made from.
 
-import { SEALING } from '@queen-ts/protocol';
-import { prebuildPush, withItemResults } from '@queen-ts/protocol/internal';
+import { prebuildPush, SEALING, withItemResults } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { pushCommand } from '../../testing/commands.ts';

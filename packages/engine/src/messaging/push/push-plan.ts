@@ -3,11 +3,16 @@
 // the push itself, a transaction's check of it, and a quota's measurement.
 
 import { assert } from '@queen-ts/base';
-import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM, PUSH_STATUS } from '@queen-ts/protocol';
-import type { ErrorCode, PushCommand } from '@queen-ts/protocol';
-import type { PushLink } from '@queen-ts/protocol/internal';
-import { ANY_OFFSET, repeatStatus } from '@queen-ts/protocol/internal';
-import type { PrebuiltBody } from '@queen-ts/protocol/internal';
+import {
+  ANY_OFFSET,
+  ID_WORDS,
+  MINTED_TXN,
+  PUSH_GROUP,
+  PUSH_ITEM,
+  PUSH_STATUS,
+  repeatStatus,
+} from '@queen-ts/protocol';
+import type { ErrorCode, PrebuiltBody, PushCommand, PushLink } from '@queen-ts/protocol';
 import type { DelayedItems, PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { PREFETCHED_IDS_MAX } from '../../tables/dedup-index.ts';

@@ -8,12 +8,12 @@ import {
   BLOCK_HEADER_SIZE,
   blockSize,
   EFFECT,
+  PENDING_OFFSET,
   PUSH_GROUP,
   PUSH_ITEM,
   PUSH_STATUS,
 } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand, PushOutcome, Refused, RolledBack } from '@queen-ts/protocol';
-import { PENDING_OFFSET } from '@queen-ts/protocol/internal';
 import { admitCost, MESSAGE_BYTES, pushCost } from '../../state/cost.ts';
 import type { Demand } from '../../state/feature-types.ts';
 import { noNumberLeft, PARTITIONS_FULL } from '../../state/numbers.ts';

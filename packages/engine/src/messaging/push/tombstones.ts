@@ -1,8 +1,14 @@
 // Recognises pushes that remove keys from a compacted topic. They must work at a limit, because they make room.
 
 import { hash128, HASH_WORDS } from '@queen-ts/base';
-import { BLOCK_FLAG, PUSH_ITEM, SEALING } from '@queen-ts/protocol';
-import { isTombstone, NO_LANE, recordKey } from '@queen-ts/protocol/internal';
+import {
+  BLOCK_FLAG,
+  isTombstone,
+  NO_LANE,
+  PUSH_ITEM,
+  recordKey,
+  SEALING,
+} from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
 import { laneOfGroup } from '../lanes/lane-writer.ts';
 import { cleanupRulesOf } from '../lanes/rules.ts';

@@ -1,7 +1,7 @@
 // The rules of the option `kafkaPartitions`.
 
 import type { Refused } from '@queen-ts/protocol';
-import { isTopicName, TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import { isTopicName, TOPIC_LIMITS } from '@queen-ts/protocol';
 
 /** Why a queue that has `before` lanes cannot get `after`, if so. */
 export function refuseLaneCount(name: string, before: number, after: number): Refused | undefined {

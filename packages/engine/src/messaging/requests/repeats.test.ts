@@ -1,7 +1,6 @@
 import { hash128, encodeUtf8, parseUuid } from '@queen-ts/base';
-import { PUSH_STATUS } from '@queen-ts/protocol';
+import { PUSH_STATUS, readWhere } from '@queen-ts/protocol';
 import type { Command, Id128, Outcome, OutcomeOf, RequestId } from '@queen-ts/protocol';
-import { readWhere } from '@queen-ts/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import type { Engine } from '../../engine.ts';
 import { EngineRestorer } from '../../engine-restorer.ts';

@@ -2,9 +2,8 @@
 // request id. A repeat gets that outcome instead of being planned again, even from another leader.
 // A leasing pop is recognised by its lease instead.
 
-import { idsEqual } from '@queen-ts/base';
-import { shareOf } from '@queen-ts/base/internal';
-import { readOutcome } from '@queen-ts/protocol';
+import { idsEqual, shareOf } from '@queen-ts/base';
+import { callerOfAccess, readOutcome } from '@queen-ts/protocol';
 import type {
   BlockSpan,
   Claim,
@@ -15,7 +14,6 @@ import type {
   Refused,
   RequestId,
 } from '@queen-ts/protocol';
-import { callerOfAccess } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { ownerOf } from '../../state/tenancy/owner.ts';

@@ -1,9 +1,8 @@
 // Writers can fill the memory for remembered results. Consumers have a reserve beyond it, and deletions a further one,
 // so that neither is refused because of the traffic before it.
 
-import { growsDisk } from '@queen-ts/protocol';
+import { growsDisk, priorityOf } from '@queen-ts/protocol';
 import type { Command } from '@queen-ts/protocol';
-import { priorityOf } from '@queen-ts/protocol/internal';
 
 /** A tenant's share of the largest must stay well below 1, or it would leave nothing for the writes of others. */
 const FACTOR = { WRITE: 1, CONSUME: 17 / 16, REMOVE: 9 / 8 } as const;

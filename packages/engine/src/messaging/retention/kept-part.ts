@@ -1,8 +1,7 @@
 // Reduces an entry to some ranges of its payload, and its head to the effects that refer to them.
 
-import { EntryHeadReader, EntryWriter } from '@queen-ts/protocol';
-import { singleEffects } from '@queen-ts/protocol/internal';
-import type { SingleEffect } from '@queen-ts/protocol/internal';
+import { EntryHeadReader, EntryWriter, singleEffects } from '@queen-ts/protocol';
+import type { SingleEffect } from '@queen-ts/protocol';
 import type { LiveRange } from '../../state/feature-types.ts';
 
 /** Returns the payload ranges to keep for an effect. */

@@ -2,7 +2,7 @@
 // of the queue allows it. Leases do not protect messages. Dead letters and remembered transaction
 // ids are not affected.
 
-import type { PrefetchEnd } from '@queen-ts/base/internal';
+import type { PrefetchEnd } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
 import type { TrimCause } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

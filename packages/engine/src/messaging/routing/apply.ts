@@ -1,9 +1,7 @@
 // Applies the effects of routes, and writes them for a checkpoint.
 
-import { tenantKey } from '@queen-ts/protocol';
-import type { Effect, EffectOf } from '@queen-ts/protocol';
-import { fieldReader, filterOf } from '@queen-ts/protocol/internal';
-import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
+import { fieldReader, filterOf, tenantKey } from '@queen-ts/protocol';
+import type { Effect, EffectOf, LogPosition, RouteRule } from '@queen-ts/protocol';
 import { hasLastingRoutes } from '../../migrations/old-versions/index.ts';
 import { queueByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';

@@ -1,8 +1,7 @@
 // Routes and readers of the feed take turns within their memory, and their cost is linear.
 
 import { decodeUtf8, SeededRng } from '@queen-ts/base';
-import { BlockReader, NO_OPENER } from '@queen-ts/protocol';
-import { filterOf, PayloadFields, readWhere } from '@queen-ts/protocol/internal';
+import { BlockReader, filterOf, NO_OPENER, PayloadFields, readWhere } from '@queen-ts/protocol';
 import { afterEach, expect, it, vi } from 'vitest';
 import { readFeed } from '../../inspect/routing/feed.ts';
 import { AppendList } from '../../state/routing/append-list.ts';

@@ -2,8 +2,7 @@
 
 import { ByteWriter, encodeUtf8, hash128 } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '@queen-ts/protocol';
-import type { PushCommand } from '@queen-ts/protocol';
-import type { Candidate } from '@queen-ts/protocol/internal';
+import type { Candidate, PushCommand } from '@queen-ts/protocol';
 import type { JobOfCopy } from '../../state/job-events.ts';
 
 const NO_TRACE = [0, 0, 0, 0] as const;

@@ -1,9 +1,8 @@
 // Routes and dead-letter notices both lead from one queue to another. In a cycle of them, a worker that fails every
 // message would cause new ones forever.
 
-import type { Refused } from '@queen-ts/protocol';
-import { ROUTE_LIMITS } from '@queen-ts/protocol/internal';
-import type { Where } from '@queen-ts/protocol/internal';
+import type { Refused, Where } from '@queen-ts/protocol';
+import { ROUTE_LIMITS } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { namedSources, Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';

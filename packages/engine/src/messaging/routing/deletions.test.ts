@@ -1,8 +1,7 @@
 // What routes and the grants for filtered groups mean after a deletion.
 
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, readWhere } from '@queen-ts/protocol';
 import type { RouteChange } from '@queen-ts/protocol';
-import { readWhere } from '@queen-ts/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import { readRoute } from '../../inspect/routing/route-view.ts';
 import { DELETED_FILTERS_MAX, DeletedFilters } from '../../state/routing/deleted-filters.ts';

@@ -1,7 +1,6 @@
 // Notes which removed messages a route or a reader of the feed may have missed.
 
-import type { BlockRecord } from '@queen-ts/protocol';
-import type { LogPosition } from '@queen-ts/protocol/internal';
+import type { BlockRecord, LogPosition } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions } from '../../state/routing/append-list.ts';

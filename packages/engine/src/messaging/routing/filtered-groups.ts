@@ -1,6 +1,12 @@
 // A filtered group consumes a hidden queue that reads the group's queue (wire contract §27.4).
 
-import { EFFECT, QUEUE_MODE_GROUP, tenantField } from '@queen-ts/protocol';
+import {
+  EFFECT,
+  QUEUE_MODE_GROUP,
+  tenantField,
+  whereText,
+  withMeantNumbers,
+} from '@queen-ts/protocol';
 import type {
   CommandOf,
   OutcomeFor,
@@ -9,7 +15,6 @@ import type {
   Refused,
   Subscription,
 } from '@queen-ts/protocol';
-import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';

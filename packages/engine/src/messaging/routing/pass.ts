@@ -4,15 +4,16 @@
 import { utf8Size } from '@queen-ts/base';
 import {
   BrokerError,
+  Candidate,
   DEFAULT_TENANT,
+  isPlaceholder,
   isSealed,
   nameBudgetError,
   NO_OPENER,
+  PayloadFields,
   SEALING,
 } from '@queen-ts/protocol';
-import type { PayloadReader } from '@queen-ts/protocol';
-import { Candidate, isPlaceholder, PayloadFields } from '@queen-ts/protocol/internal';
-import type { LogPosition } from '@queen-ts/protocol/internal';
+import type { LogPosition, PayloadReader } from '@queen-ts/protocol';
 import { Priorities } from '../../state/pools/priorities.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';

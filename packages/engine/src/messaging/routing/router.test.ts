@@ -1,7 +1,6 @@
 import { decodeUtf8 } from '@queen-ts/base';
-import { NO_OPENER } from '@queen-ts/protocol';
+import { NO_OPENER, readWhere } from '@queen-ts/protocol';
 import type { RouteChange } from '@queen-ts/protocol';
-import { readWhere } from '@queen-ts/protocol/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { readFeed } from '../../inspect/routing/feed.ts';
 import { readCopyHolders, readRoute } from '../../inspect/routing/route-view.ts';

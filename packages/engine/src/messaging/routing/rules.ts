@@ -1,9 +1,8 @@
 // Plans a change of what a queue reads. A change applies from its own place in the log: the messages before it are
 // still copied by the old rules.
 
-import type { Refused } from '@queen-ts/protocol';
-import { ROUTE_LIMITS } from '@queen-ts/protocol/internal';
-import type { RouteRule } from '@queen-ts/protocol/internal';
+import type { Refused, RouteRule } from '@queen-ts/protocol';
+import { ROUTE_LIMITS } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions, LOG_START, STAMP_SLACK_US } from '../../state/routing/append-list.ts';

@@ -1,6 +1,6 @@
 // The payload scans of routes. A large payload is scanned over several steps, and one at a time, which bounds the memory.
 
-import { PayloadFields } from '@queen-ts/protocol/internal';
+import { PayloadFields } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions } from '../../state/routing/append-list.ts';
 import { SCAN_BYTES } from '../../state/routing/history.ts';

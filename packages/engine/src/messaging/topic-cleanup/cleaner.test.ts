@@ -1,7 +1,6 @@
 // What Kafka's rules remove from topics. After each cleanup, every byte that the state does not refer to is overwritten.
 
-import { randomBelow, SeededRng } from '@queen-ts/base';
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { randomBelow, ROW, RowList, SeededRng } from '@queen-ts/base';
 import { expect, test } from 'vitest';
 import { findEntity } from '../../features/erasure/search.ts';
 import { NUMBER_END } from '../../state/numbers.ts';

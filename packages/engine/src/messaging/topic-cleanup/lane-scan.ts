@@ -1,15 +1,15 @@
 // Reads the oldest records of a lane for one step of the cleaner, and decides which survive. It changes nothing.
 
 import { hash128, HASH_WORDS } from '@queen-ts/base';
-import { BlockReader } from '@queen-ts/protocol';
-import type { BlockRecord } from '@queen-ts/protocol';
 import {
+  BlockReader,
   isTombstone,
   LANE_RUN,
   readLaneRuns,
   recordKey,
   recordTimestamp,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
+import type { BlockRecord } from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
 import type { LaneId, Survivor } from '../../state/survivors.ts';
 import { WORK } from '../../state/work.ts';

@@ -1,6 +1,6 @@
 // `retention.bytes`. As in Kafka, the oldest block of a lane goes only if the rest still has that size.
 
-import { readLaneHeader } from '@queen-ts/protocol/internal';
+import { readLaneHeader } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';

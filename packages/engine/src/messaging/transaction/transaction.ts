@@ -10,6 +10,7 @@ import {
   PUSH_STATUS,
   RECEIPT,
   receiptCodeText,
+  resultSize,
   SETTLED_AS,
 } from '@queen-ts/protocol';
 import type {
@@ -23,7 +24,6 @@ import type {
   TransactionCommand,
   TransactionOutcome,
 } from '@queen-ts/protocol';
-import { resultSize } from '@queen-ts/protocol/internal';
 import { addCosts, NO_COST, pushCost, refuseCost } from '../../state/cost.ts';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';

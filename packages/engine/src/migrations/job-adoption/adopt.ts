@@ -1,10 +1,15 @@
 // Makes jobs of the records that release 0.4.0 wrote as KV rows, in the background or when a request names one.
 
 import { utf8Size } from '@queen-ts/base';
-import { KV_LIMITS, readInstant } from '@queen-ts/protocol';
-import type { KvRow } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE, isJobId, jobIdIn, parseJobValue } from '@queen-ts/protocol/internal';
-import type { JobValue } from '@queen-ts/protocol/internal';
+import {
+  isJobId,
+  jobIdIn,
+  JOBS_NAMESPACE,
+  KV_LIMITS,
+  parseJobValue,
+  readInstant,
+} from '@queen-ts/protocol';
+import type { JobValue, KvRow } from '@queen-ts/protocol';
 import { readDeadLetter } from '../../messaging/dead-letters/record.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';

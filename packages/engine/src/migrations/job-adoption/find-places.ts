@@ -2,8 +2,14 @@
 // are, so they are searched by its time.
 
 import { encodeUtf8, hash128 } from '@queen-ts/base';
-import { BrokerError, ID_WORDS, NO_OPENER } from '@queen-ts/protocol';
-import { Candidate, PayloadFields, jobTransactionId } from '@queen-ts/protocol/internal';
+import {
+  BrokerError,
+  Candidate,
+  ID_WORDS,
+  jobTransactionId,
+  NO_OPENER,
+  PayloadFields,
+} from '@queen-ts/protocol';
 import { partitionOfCopy } from '../../messaging/routing/pass.ts';
 import { wantFields } from '../../messaging/routing/scans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';

@@ -1,7 +1,7 @@
 // Divides the leader's background work (ADR 0103). Tenants take turns, and within a tenant the kinds of work do. Each
 // turn has the same cost, and a tenant whose last item cost more waits for as many turns. Nothing here is replicated.
 
-import { Turns } from '@queen-ts/base/internal';
+import { Turns } from '@queen-ts/base';
 import type { PlanContext } from '../plan-context.ts';
 import type { State } from '../state.ts';
 import { COST_BYTES_PER_WORK } from '../work.ts';

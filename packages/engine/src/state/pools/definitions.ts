@@ -2,8 +2,7 @@
 // (docs/internals/format/pools.md).
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { EffectOf } from '@queen-ts/protocol';
-import type { KeyOverride, Pause, PoolDefinition } from '@queen-ts/protocol/internal';
+import type { EffectOf, KeyOverride, Pause, PoolDefinition } from '@queen-ts/protocol';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { addTo } from '../../tables/sums.ts';

@@ -1,7 +1,7 @@
 // The keys of one pool: their slots, passes and limits, and the lists of their flows. All of it is derived.
 
 import { encodeUtf8, hash128 } from '@queen-ts/base';
-import type { PoolDefinition, Rate } from '@queen-ts/protocol/internal';
+import type { PoolDefinition, Rate } from '@queen-ts/protocol';
 import { homeOf, RowTable } from '../../tables/row-table.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import type { Bucket } from '../rate-buckets.ts';

@@ -1,7 +1,6 @@
 // One group of a pool, and its ready partitions by key and priority. Only a node that leads keeps those.
 
-import type { EmptyReason } from '@queen-ts/protocol';
-import type { KeyPattern } from '@queen-ts/protocol/internal';
+import type { EmptyReason, KeyPattern } from '@queen-ts/protocol';
 import { SortedRows } from '../../tables/sorted-rows.ts';
 import { LoadWait } from '../cold-sweep.ts';
 import type { GroupState, PoolSeat } from '../queue-state.ts';

@@ -1,6 +1,6 @@
 // The fixed memory of pools, which counts against the state budget. What grows with partitions is bounded by their limit.
 
-import type { PoolDefinition } from '@queen-ts/protocol/internal';
+import type { PoolDefinition } from '@queen-ts/protocol';
 import { addTo } from '../../tables/sums.ts';
 import { StateBudget } from '../state-budget.ts';
 import type { State } from '../state.ts';

@@ -5,7 +5,7 @@
 //   value   u56 offset, u56 seconds for which the row has waited for its next check
 
 import type { EffectOf } from '@queen-ts/protocol';
-import { POOL_LIMITS } from '@queen-ts/protocol/internal';
+import { POOL_LIMITS } from '@queen-ts/protocol';
 import { putSerial, serialAt, serialSize } from '../../tables/key-numbers.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { readU56, writeU56 } from '../../tables/page.ts';

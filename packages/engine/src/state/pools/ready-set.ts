@@ -1,7 +1,7 @@
 // The ready partitions of all flows of one group, as a sorted set. Each is one number: its flow times `ORDINALS`, plus
 // its ordinal. A page that spans few flows holds them in 4 bytes each, and any other in 8.
 
-import { firstWhere } from '@queen-ts/base/internal';
+import { firstWhere } from '@queen-ts/base';
 
 export const ORDINALS = 2 ** 27;
 

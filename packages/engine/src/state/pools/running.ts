@@ -1,8 +1,7 @@
 // Builds a pool from its definition when it is first needed, and keeps it in step with that definition and its groups.
 
-import type { EffectOf } from '@queen-ts/protocol';
-import { KeyPattern } from '@queen-ts/protocol/internal';
-import type { PoolDefinition, PoolGroup } from '@queen-ts/protocol/internal';
+import type { EffectOf, PoolDefinition, PoolGroup } from '@queen-ts/protocol';
+import { KeyPattern } from '@queen-ts/protocol';
 import { splitTableKey } from '../../tables/table-keys.ts';
 import type { GroupState } from '../queue-state.ts';
 import type { State } from '../state.ts';

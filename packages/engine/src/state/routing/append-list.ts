@@ -1,7 +1,6 @@
 // Lists of append blocks in commit order, as rows of numbers.
 
-import type { LogPosition } from '@queen-ts/protocol/internal';
-import type { BlockRecord } from '@queen-ts/protocol';
+import type { BlockRecord, LogPosition } from '@queen-ts/protocol';
 
 const COLUMN = { ENTRY: 0, START: 1, SIZE: 2, PARTITION: 3, OFFSET: 4, COUNT: 5, US: 6 } as const;
 const WIDTH = 7;

@@ -2,10 +2,9 @@
 // copies the blocks of the stretch partition by partition, and sorts them in memory. For large segments, the message
 // store does that in one pass over the files.
 
-import { ROW } from '@queen-ts/base/internal';
-import type { Gathered, Gathering } from '@queen-ts/base/internal';
-import type { BlockRecord, PayloadReader } from '@queen-ts/protocol';
-import type { LogPosition } from '@queen-ts/protocol/internal';
+import { ROW } from '@queen-ts/base';
+import type { Gathered, Gathering } from '@queen-ts/base';
+import type { BlockRecord, LogPosition, PayloadReader } from '@queen-ts/protocol';
 import { LoadWait } from '../cold-sweep.ts';
 import type { QueueState } from '../queue-state.ts';
 import type { State } from '../state.ts';

@@ -1,8 +1,7 @@
 // A queue's part in routing. `Q` is the state of a queue, which refers to this file.
 
-import type { Turns } from '@queen-ts/base/internal';
-import type { BlockRecord, EffectOf } from '@queen-ts/protocol';
-import type { Filter, LogPosition, RouteRule } from '@queen-ts/protocol/internal';
+import type { Turns } from '@queen-ts/base';
+import type { BlockRecord, EffectOf, Filter, LogPosition, RouteRule } from '@queen-ts/protocol';
 import type { AppendJournal } from './append-list.ts';
 
 /** The journal rows that the routes which are behind share. */

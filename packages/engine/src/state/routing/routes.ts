@@ -1,9 +1,14 @@
 // The routes of all queues.
 
-import { Turns } from '@queen-ts/base/internal';
+import { Turns } from '@queen-ts/base';
 import { tenantKey } from '@queen-ts/protocol';
-import type { BlockReader, PayloadOpener } from '@queen-ts/protocol';
-import type { LogPosition, PayloadFields, RouteRule } from '@queen-ts/protocol/internal';
+import type {
+  BlockReader,
+  LogPosition,
+  PayloadFields,
+  PayloadOpener,
+  RouteRule,
+} from '@queen-ts/protocol';
 import type { QueueState } from '../queue-state.ts';
 import type { State } from '../state.ts';
 import { comparePositions, isBefore } from './append-list.ts';

@@ -3,7 +3,7 @@
 
 import { encodeUtf8, hash128, HASH_WORDS } from '@queen-ts/base';
 import type { Access } from '@queen-ts/protocol';
-import { callerOfAccess } from '@queen-ts/protocol/internal';
+import { callerOfAccess } from '@queen-ts/protocol';
 import { tableKey } from '../../tables/table-keys.ts';
 import type { State } from '../state.ts';
 

@@ -1,6 +1,6 @@
 // A tenant's share of a cluster-wide limit (ADR 0046).
 
-import { shareOf } from '@queen-ts/base/internal';
+import { shareOf } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 
 /** A limit, the usage of all tenants together, and the usage of one tenant. */

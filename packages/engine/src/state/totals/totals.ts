@@ -3,7 +3,7 @@
 // again when a read needs the totals or another partition takes its slot. Adding visits every group, so a partition
 // with many groups that loses its slot waits: otherwise a command would pay for partitions that others changed.
 
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
+import { SUBSCRIPTION_START } from '@queen-ts/protocol';
 import { ReadyRing } from '../../tables/ready-ring.ts';
 import type { GroupState, QueueState } from '../queue-state.ts';
 import { chargeWork, STEP_WORK, subscriptionWork, WORK } from '../work.ts';

@@ -1,7 +1,6 @@
 // Changes the jobs whose data was lost with damaged storage, so that no row keeps its address.
 
-import { encodeUtf8 } from '@queen-ts/base';
-import { FAMILY } from '@queen-ts/base/internal';
+import { encodeUtf8, FAMILY } from '@queen-ts/base';
 import type { Effect } from '@queen-ts/protocol';
 import { addressOf } from '../../features/jobs/records/data.ts';
 import { encodeChange } from '../../features/jobs/records/delta.ts';

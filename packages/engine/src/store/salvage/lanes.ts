@@ -1,8 +1,8 @@
 // Makes the readers of a lane skip its lost records.
 
-import { LANE_SERIES_FROM } from '@queen-ts/base/internal';
-import type { FoundBlock } from '@queen-ts/base/internal';
-import type { PayloadReader } from '@queen-ts/protocol';
+import { LANE_SERIES_FROM } from '@queen-ts/base';
+import type { FoundBlock } from '@queen-ts/base';
+import type { LaneHeader, PayloadReader } from '@queen-ts/protocol';
 import {
   encodeLanePlaceholder,
   LANE_RUN,
@@ -10,8 +10,7 @@ import {
   readLaneHeader,
   readLaneRuns,
   withLostPointers,
-} from '@queen-ts/protocol/internal';
-import type { LaneHeader } from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { applyEffect } from '../../messaging/apply-effect.ts';
 import { voidErasedRuns } from '../../messaging/lanes/read.ts';
 import { ErasureMarks } from '../../state/erasure-marks.ts';

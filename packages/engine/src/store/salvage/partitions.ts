@@ -1,8 +1,7 @@
 // Gives the lost messages of a partition placeholders, and makes every group pass them.
 
-import type { FoundBlock } from '@queen-ts/base/internal';
-import { EFFECT, EXIT } from '@queen-ts/protocol';
-import { encodePlaceholder, placeholderSize } from '@queen-ts/protocol/internal';
+import type { FoundBlock } from '@queen-ts/base';
+import { EFFECT, encodePlaceholder, EXIT, placeholderSize } from '@queen-ts/protocol';
 import { applyEffect } from '../../messaging/apply-effect.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import type { QueueState } from '../../state/queue-state.ts';

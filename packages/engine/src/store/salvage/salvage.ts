@@ -1,7 +1,7 @@
 // Finds what a state has lost with damaged segments, and changes the state so that nothing waits for it (docs/internals/salvage.md).
 
-import { FAMILY } from '@queen-ts/base/internal';
-import type { Remains } from '@queen-ts/base/internal';
+import { FAMILY } from '@queen-ts/base';
+import type { Remains } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, PayloadReader } from '@queen-ts/protocol';
 import {

@@ -1,7 +1,7 @@
 // Walks the retained blocks of a partition or lane, and makes up a block for the offsets that no directory lists any more.
 
 import { assert } from '@queen-ts/base';
-import type { DamagedRange, FoundBlock } from '@queen-ts/base/internal';
+import type { DamagedRange, FoundBlock } from '@queen-ts/base';
 import { readBlockLinks } from '@queen-ts/protocol';
 import type { BlockIndex, PartitionBounds } from '../../tables/block-index.ts';
 import type { Survey } from './survey.ts';

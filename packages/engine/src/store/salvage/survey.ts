@@ -1,7 +1,7 @@
 // What the steps of a salvage share: the readable data, and the lists of losses and placeholders that they fill.
 
-import { FAMILY } from '@queen-ts/base/internal';
-import type { DamagedRange, Placeholder, Remains } from '@queen-ts/base/internal';
+import { FAMILY } from '@queen-ts/base';
+import type { DamagedRange, Placeholder, Remains } from '@queen-ts/base';
 import type { BlockAddress, PayloadReader } from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
 

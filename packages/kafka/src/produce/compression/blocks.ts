@@ -1,7 +1,6 @@
 // What Snappy and LZ4 share: a native library that is loaded on first use, and a series of blocks that it decompresses.
 
-import { CodecError } from '@queen-ts/base';
-import { isError } from '@queen-ts/base/internal';
+import { CodecError, isError } from '@queen-ts/base';
 import { ERROR } from '../../wire/error-codes.ts';
 import { BatchError, batchTooLarge } from '../batch-error.ts';
 import { STEP_BYTES } from '../steps.ts';

@@ -1,7 +1,6 @@
 // Decompresses the records of a batch with any of Kafka's four codecs, up to a limit and in steps (ADR 0065).
 
-import { CodecError } from '@queen-ts/base';
-import { isError } from '@queen-ts/base/internal';
+import { CodecError, isError } from '@queen-ts/base';
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import { ERROR } from '../../wire/error-codes.ts';

@@ -104,7 +104,7 @@ function isOn(value: unknown): boolean {
 }
 
 /** Lease time of a queue created by a push or a pop, in seconds (wire contract §6.3). */
-export const IMPLICIT_LEASE_TIME_SECONDS = 60;
+const IMPLICIT_LEASE_TIME_SECONDS = 60;
 
 /** Options of a queue created by a push or a pop: labels come from the dotted name (wire contract §14). */
 export function implicitQueueOptions(queue: string): QueueOptions {

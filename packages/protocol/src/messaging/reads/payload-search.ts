@@ -1,7 +1,6 @@
 // Decides whether the payload of a stored message contains a text.
 
-import { decodeUtf8 } from '@queen-ts/base';
-import { substringTest } from '@queen-ts/base/internal';
+import { decodeUtf8, substringTest } from '@queen-ts/base';
 import type { BlockReader } from '../../block/block-reader.ts';
 import { splitContent } from '../../block/message-headers.ts';
 import { isSealed } from '../../block/sealing.ts';

@@ -1,7 +1,7 @@
 // `POST /ack` and `/ack/batch` (wire contract §3). The scanner of the protocol package reads these
 // bodies: what does not fit the description of an item fails that item, not the request.
 
-import { ACK_ITEMS_MAX } from '@queen-ts/protocol/internal';
+import { ACK_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds, Uuid } from '../fields.ts';
 import { jobReport } from '../jobs/schemas.ts';

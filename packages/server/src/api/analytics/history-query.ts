@@ -1,7 +1,7 @@
 // Reads the time range and the filters of a history route, and gathers the members' history for them.
 
 import { formatTimestampMs } from '@queen-ts/base';
-import { RESULT_ROW_BYTES } from '@queen-ts/engine/internal';
+import { RESULT_ROW_BYTES } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT, isGranted, notGranted, QueryError } from '@queen-ts/protocol';
 import type { Access, QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';

@@ -1,6 +1,6 @@
 // Handles the requests for a backup and for an increment.
 
-import { onStandby } from '@queen-ts/cluster/internal';
+import { onStandby } from '@queen-ts/cluster';
 import { BrokerError, DEFAULT_TENANT, QueryError } from '@queen-ts/protocol';
 import { hash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';

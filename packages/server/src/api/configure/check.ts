@@ -6,25 +6,23 @@ import {
   popOptionsProblem,
   refuseLaneCount,
   turnsEncryptionOff,
-} from '@queen-ts/engine/internal';
+} from '@queen-ts/engine';
 import {
+  bodyObject,
   BrokerError,
   CONFIGURED_QUEUE_DEFAULTS,
   DEFAULT_TENANT,
+  FieldNames,
   Findings,
   NAME_BUDGET_BYTES,
   parseConfigure,
   parseEphemeralConfigure,
-} from '@queen-ts/protocol';
-import type { ConfigureCommand } from '@queen-ts/protocol';
-import {
-  bodyObject,
-  FieldNames,
   readWhere,
   requiredText,
   ROUTE_LIMITS,
   whereText,
-} from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
+import type { ConfigureCommand } from '@queen-ts/protocol';
 import { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readState, refuseLongNames } from '../control.ts';

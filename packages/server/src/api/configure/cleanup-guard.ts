@@ -1,6 +1,6 @@
 // Asks for a confirmation before `kafkaCleanup` can delete messages that no Kafka consumer can read.
 
-import { countUnrecordedMessages } from '@queen-ts/engine/internal';
+import { countUnrecordedMessages } from '@queen-ts/engine';
 import { BrokerError, isJsonObject, quoted, readBoolean, readDocument } from '@queen-ts/protocol';
 import type { ConfigureCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';

@@ -13,7 +13,7 @@ import { withBody } from '../../http/body/with-body.ts';
 import type { Handler } from '../route.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
 import { warnOfConflict, warnOfMissingNamespace } from './conflicts.ts';
-import { readRoute } from '@queen-ts/engine/internal';
+import { readRoute } from '@queen-ts/engine';
 import { readState } from '../control.ts';
 
 const EXPOSED = 'partition names are not encrypted, so partitionBy stores this field in plain text';

@@ -1,7 +1,7 @@
 // Warns about options that were stored, but do not work together.
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { readMissingNamespace, readOptionConflict } from '@queen-ts/engine/internal';
+import { readMissingNamespace, readOptionConflict } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { readState } from '../control.ts';

@@ -1,9 +1,8 @@
 // PUT /api/v1/resources/queues/:queue/kafka-configs: writes what the queue's detail shows as `kafkaConfigs`.
 
-import { changeOf } from '@queen-ts/kafka/internal';
-import { BrokerError } from '@queen-ts/protocol';
+import { changeOf } from '@queen-ts/kafka/topic-configs';
+import { BrokerError, TOPIC_LIMITS } from '@queen-ts/protocol';
 import type { CommandOf } from '@queen-ts/protocol';
-import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';

@@ -1,15 +1,14 @@
 // `POST /configure` (wire contract §6). The protocol package parses these bodies, and a test checks that the schemas
 // agree with it.
 
-import type { ShownQueueOptions } from '@queen-ts/protocol';
+import type { QueueOptionDescriptor, ShownQueueOptions } from '@queen-ts/protocol';
 import {
   describeDefault,
   describeOptionPlainly,
   INT32,
   QUEUE_OPTION_LIST,
   WORD_FORM,
-} from '@queen-ts/protocol/internal';
-import type { QueueOptionDescriptor } from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
 import { z } from 'zod';
 import { QueueRoute, Uuid, Where } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';

@@ -9,9 +9,8 @@ import type {
   LaggingCursor,
   PositionView,
 } from '@queen-ts/engine';
-import { partitionIdText, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import { partitionIdText, QUEUE_MODE_GROUP, SUBSCRIPTION_START } from '@queen-ts/protocol';
+import type { Calendar } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { queryOf, readState } from '../control.ts';

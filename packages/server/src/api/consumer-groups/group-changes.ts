@@ -1,7 +1,14 @@
 // Consumer groups: seek, subscription, deletion (wire contract §9).
 
 import { readGroupQueues } from '@queen-ts/engine';
-import { BrokerError, ignoredValue, readInstant, shown, TIME_WORDS } from '@queen-ts/protocol';
+import {
+  BrokerError,
+  ignoredValue,
+  readInstant,
+  readWhere,
+  shown,
+  TIME_WORDS,
+} from '@queen-ts/protocol';
 import type { SeekTarget } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
@@ -12,7 +19,6 @@ import { readJsonBody, readOptionalBody } from '../../http/body/json-body.ts';
 import { requestIds } from '../request-options.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { SeekBody, SubscriptionBody } from './schemas.ts';
-import { readWhere } from '@queen-ts/protocol/internal';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek`. */
 const GROUP_SEGMENT = 3;

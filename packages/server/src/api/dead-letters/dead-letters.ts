@@ -10,10 +10,10 @@ import {
   renderDeadLetters,
   renderReplay,
   REPLAY_GONE,
+  splitEditedPayload,
   ZERO_ID,
 } from '@queen-ts/protocol';
 import type { Id128, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
-import { splitEditedPayload } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
 import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';

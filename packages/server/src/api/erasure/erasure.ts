@@ -7,8 +7,8 @@ import {
   readSharedHolders,
   LINK_HOLD_PREFIX,
   LogHolds,
-} from '@queen-ts/engine/internal';
-import type { EntityPart } from '@queen-ts/engine/internal';
+} from '@queen-ts/engine';
+import type { EntityPart } from '@queen-ts/engine';
 import { BrokerError, isGranted, QueryError } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { queryOf, readState, submitCommand } from '../control.ts';

@@ -1,18 +1,21 @@
 // POST /api/v1/feed (wire contract §27.2). Every member serves it from its own state.
 
 import { formatUuid } from '@queen-ts/base';
-import { readFeed } from '@queen-ts/engine/internal';
-import type { FeedPage, FeedQuery } from '@queen-ts/engine/internal';
+import { readFeed } from '@queen-ts/engine';
+import type { FeedPage, FeedQuery } from '@queen-ts/engine';
 import {
   BrokerError,
+  FEED_WHERE,
+  filterOf,
+  handedOver,
   ignoredValue,
   isGranted,
   notGranted,
   readInstant,
+  readWhere,
   shown,
   TIME_WORDS,
 } from '@queen-ts/protocol';
-import { FEED_WHERE, filterOf, handedOver, readWhere } from '@queen-ts/protocol/internal';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';

@@ -2,12 +2,17 @@
 // bounded step, and its response names the cursor of the next, so the client can stop at any time.
 
 import type { CancelSignal } from '@queen-ts/cluster';
-import type { Read } from '@queen-ts/engine';
-import { findMessages, findPartitions } from '@queen-ts/engine/internal';
-import type { MessageSearch, SearchPosition } from '@queen-ts/engine/internal';
-import { BrokerError, partitionIdText, QueryError, shown } from '@queen-ts/protocol';
+import type { MessageSearch, Read, SearchPosition } from '@queen-ts/engine';
+import { findMessages, findPartitions } from '@queen-ts/engine';
+import {
+  BrokerError,
+  containsText,
+  partitionIdText,
+  QueryError,
+  renderMessageRows,
+  shown,
+} from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
-import { containsText, renderMessageRows } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { queryOf, readState } from '../control.ts';

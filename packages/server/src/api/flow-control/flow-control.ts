@@ -1,11 +1,9 @@
 // Handlers that pause and resume queues and groups, and set and show the limits of groups.
 
-import { readFlowControl, readFlowControls, readPausedPartitions } from '@queen-ts/engine/internal';
-import type { FlowControlView } from '@queen-ts/engine/internal';
-import { BrokerError } from '@queen-ts/protocol';
-import type { CommandOf } from '@queen-ts/protocol';
-import { FLOW_LIMITS } from '@queen-ts/protocol/internal';
-import type { Calendar, Rate } from '@queen-ts/protocol/internal';
+import { readFlowControl, readFlowControls, readPausedPartitions } from '@queen-ts/engine';
+import type { FlowControlView } from '@queen-ts/engine';
+import { BrokerError, FLOW_LIMITS } from '@queen-ts/protocol';
+import type { Calendar, CommandOf, Rate } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';

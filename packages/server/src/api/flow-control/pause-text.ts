@@ -1,6 +1,6 @@
 // A pause as responses show it: as JSON, and in `Queen-Pop-Reason`.
 
-import type { Calendar, ScopedPause } from '@queen-ts/protocol/internal';
+import type { Calendar, ScopedPause } from '@queen-ts/protocol';
 
 /** What a string of a structured header cannot hold, and the separators that simple parsers split at. */
 const UNSAFE = /[^\x20-\x7e]+|["%,;\\]/g;

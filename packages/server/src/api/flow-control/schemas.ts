@@ -1,6 +1,6 @@
 // Bodies and responses of the routes that pause and limit delivery (docs/reference/limits-and-pauses.md).
 
-import { FLOW_LIMITS } from '@queen-ts/protocol/internal';
+import { FLOW_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';

@@ -1,6 +1,6 @@
 // Reads, awaits, lists and counts jobs. Every read sees the writes that were acknowledged before it.
 
-import type { AwaitedJob, FoundJobs } from '@queen-ts/engine/internal';
+import type { AwaitedJob, FoundJobs } from '@queen-ts/engine';
 import {
   openJobError,
   openSecretBytes,
@@ -9,10 +9,9 @@ import {
   readJobPage,
   readJobSummary,
   readJobsById,
-} from '@queen-ts/engine/internal';
-import { BrokerError, QueryError } from '@queen-ts/protocol';
+} from '@queen-ts/engine';
+import { BrokerError, JOB_STATES, QueryError } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
-import { JOB_STATES } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
 import type { Exchange } from '../../http/exchange.ts';

@@ -1,10 +1,9 @@
 // Renders jobs. Progress, results and payloads keep the bytes that were sent.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { JobMessage, JobView } from '@queen-ts/engine/internal';
-import { openJobError, openSecretBytes } from '@queen-ts/engine/internal';
-import { BrokerError } from '@queen-ts/protocol';
-import { headersOf, openPayload } from '@queen-ts/protocol/internal';
+import type { JobMessage, JobView } from '@queen-ts/engine';
+import { openJobError, openSecretBytes } from '@queen-ts/engine';
+import { BrokerError, headersOf, openPayload } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/response/responses.ts';
 

@@ -1,6 +1,6 @@
 // Routes that submit, read, list and change jobs.
 
-import { JOB_STATES } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
 import {
   BAD_QUERY,
   BODY_READ_ERRORS,

@@ -1,6 +1,6 @@
 // Bodies of the job routes. The protocol package reads those that have payloads or results.
 
-import { JOB_LIMITS, JOB_STATES } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS, JOB_STATES } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Headers, Microseconds, Payload, SentHeaders, SentPriority } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';

@@ -1,8 +1,8 @@
 // `GET /jobs/:id/watch`: the status of a job as server-sent events. Each event is a whole status, so changes between
 // two reads collapse into one, and a client that reconnects needs no history.
 
-import { readWatchedJob } from '@queen-ts/engine/internal';
-import type { WatchedJob } from '@queen-ts/engine/internal';
+import { readWatchedJob } from '@queen-ts/engine';
+import type { WatchedJob } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Writable } from 'node:stream';
 import type { Edge } from '../../edge.ts';

@@ -1,11 +1,19 @@
 // Submits, cancels, retries and completes jobs, and takes their progress.
 
 import { assert, parseUuid } from '@queen-ts/base';
-import { readJob } from '@queen-ts/engine/internal';
-import { BrokerError, DEFAULT_TENANT, Findings, QueryError, ZERO_ID } from '@queen-ts/protocol';
-import type { TimersContext } from '@queen-ts/protocol';
-import { JOBS_RIDER, parseJobs, parseReport, parseStep } from '@queen-ts/protocol/internal';
-import type { JobHolder, JobsCommand } from '@queen-ts/protocol/internal';
+import { readJob } from '@queen-ts/engine';
+import {
+  BrokerError,
+  DEFAULT_TENANT,
+  Findings,
+  JOBS_RIDER,
+  parseJobs,
+  parseReport,
+  parseStep,
+  QueryError,
+  ZERO_ID,
+} from '@queen-ts/protocol';
+import type { JobHolder, JobsCommand, TimersContext } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { deadlineIn } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';

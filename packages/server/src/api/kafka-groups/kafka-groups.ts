@@ -1,8 +1,7 @@
 // Shows the consumer groups of the Kafka port. Any node does, also one that has the port off.
 
-import type { EngineView, Read } from '@queen-ts/engine';
-import { readKafkaGroup, readKafkaGroupPage, readKafkaLag } from '@queen-ts/engine/internal';
-import type { KafkaGroupLag } from '@queen-ts/engine/internal';
+import type { EngineView, KafkaGroupLag, Read } from '@queen-ts/engine';
+import { readKafkaGroup, readKafkaGroupPage, readKafkaLag } from '@queen-ts/engine';
 import { assignedPartitions } from '@queen-ts/kafka/consumer-protocol';
 import { BrokerError, shown } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';

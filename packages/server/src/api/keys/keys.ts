@@ -2,11 +2,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { formatUuid } from '@queen-ts/base';
-import { RESULT_ROW_BYTES, withoutNewKey } from '@queen-ts/engine/internal';
-import { BrokerError, DEFAULT_TENANT, parseTenant } from '@queen-ts/protocol';
-import type { OutcomeFor } from '@queen-ts/protocol';
-import { Calendar } from '@queen-ts/protocol/internal';
-import type { KeyChange, KeyTable } from '@queen-ts/protocol/internal';
+import { RESULT_ROW_BYTES, withoutNewKey } from '@queen-ts/engine';
+import { BrokerError, Calendar, DEFAULT_TENANT, parseTenant } from '@queen-ts/protocol';
+import type { KeyChange, KeyTable, OutcomeFor } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';

@@ -1,7 +1,7 @@
 // POST /api/v1/tokens: mints a client token. Nothing is stored.
 
 import { BrokerError } from '@queen-ts/protocol';
-import type { StoredKey } from '@queen-ts/protocol/internal';
+import type { StoredKey } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';

@@ -1,7 +1,7 @@
 // The KV routes over an engine: bad input, the path routes, limits, the budget, the switch, grants and repeats.
 // What the operations mean is tested against a model in test/model/kv-model.test.ts.
 
-import { readKvRows } from '@queen-ts/engine/internal';
+import { readKvRows } from '@queen-ts/engine';
 import { EngineDriver } from '@queen-ts/engine/testing';
 import { BrokerError, DEFAULT_TENANT, growsDisk } from '@queen-ts/protocol';
 import type { Command } from '@queen-ts/protocol';

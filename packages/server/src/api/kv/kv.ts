@@ -1,8 +1,7 @@
 // The handlers of KV. Reads are commands too: the leader's clock decides what has expired.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { readKvNamespaces } from '@queen-ts/engine';
-import { readKvRows } from '@queen-ts/engine/internal';
+import { readKvNamespaces, readKvRows } from '@queen-ts/engine';
 import {
   BrokerError,
   Findings,

@@ -1,8 +1,7 @@
 // Takes room for the values that a KV call reads. The leader plans the call, so `readState` does not see them.
 
-import { completed } from '@queen-ts/engine';
+import { completed, readKvRows } from '@queen-ts/engine';
 import type { EngineView, Read } from '@queen-ts/engine';
-import { readKvRows } from '@queen-ts/engine/internal';
 import type { KvOp } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';

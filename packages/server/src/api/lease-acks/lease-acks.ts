@@ -2,10 +2,14 @@
 // together, and so usually share a log entry. The status of the response is that of the ack alone.
 
 import { assert } from '@queen-ts/base';
-import { BrokerError, Findings, parsePop } from '@queen-ts/protocol';
-import type { PopContext, PopPath } from '@queen-ts/protocol';
-import { leaseAckResults, parseLeaseAcks } from '@queen-ts/protocol/internal';
-import type { AckLeasesCommand } from '@queen-ts/protocol/internal';
+import {
+  BrokerError,
+  Findings,
+  leaseAckResults,
+  parseLeaseAcks,
+  parsePop,
+} from '@queen-ts/protocol';
+import type { AckLeasesCommand, PopContext, PopPath } from '@queen-ts/protocol';
 import type { HotEdge } from '../../edge.ts';
 import { framedPop, json, jsonBytes } from '../../http/response/responses.ts';
 import { socketSides } from '../../http/exchange.ts';

@@ -1,6 +1,6 @@
 // `POST /ack/leases` (wire contract §3.5).
 
-import { LEASE_ACK_LIMITS } from '@queen-ts/protocol/internal';
+import { LEASE_ACK_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Offset, PartitionId, Uuid } from '../fields.ts';
 import { PopAnswer } from '../pop/schemas.ts';

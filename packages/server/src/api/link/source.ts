@@ -1,7 +1,6 @@
 // What a source serves to its mirrors. They present the link token, which can read and fence.
 
-import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
-import { isHandedOver } from '@queen-ts/engine/internal';
+import { isHandedOver, LINK_HOLD_PREFIX } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Edge } from '../../edge.ts';

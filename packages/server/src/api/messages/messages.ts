@@ -1,11 +1,14 @@
 // Messages: list and detail (wire contract §10). They take nothing and change nothing.
 
-import { MESSAGE_STATUSES, readMessages } from '@queen-ts/engine';
+import {
+  lookUpMessage,
+  MESSAGE_PAGE_BYTES,
+  MESSAGE_STATUSES,
+  readMessages,
+} from '@queen-ts/engine';
 import type { MessageFilter } from '@queen-ts/engine';
-import { lookUpMessage, MESSAGE_PAGE_BYTES } from '@queen-ts/engine/internal';
 import { BrokerError, NO_PARTITION, renderMessage, renderMessages } from '@queen-ts/protocol';
-import type { QueryReader } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { Calendar, QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { queryOf, readState } from '../control.ts';

@@ -1,9 +1,14 @@
 // Puts the checks of docs/reference/input.md in front of a route's handler. All that they know about the
 // route comes from its record.
 
-import { BrokerError, KnownFields, NAME_FIELDS, reviewBody } from '@queen-ts/protocol';
+import {
+  BrokerError,
+  KnownFields,
+  NAME_FIELDS,
+  refuseTooManyValues,
+  reviewBody,
+} from '@queen-ts/protocol';
 import type { BodyShape, Warning } from '@queen-ts/protocol';
-import { refuseTooManyValues } from '@queen-ts/protocol/internal';
 import type { Handler, RouteRecord } from '../route.ts';
 import type { HotEdge } from '../../edge.ts';
 import type { EdgeCounters } from '../../monitoring/edge-counters.ts';

@@ -1,7 +1,6 @@
 // Routes of one node: health, metrics and the API documentation.
 
-import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
-import { capabilitiesAt } from '@queen-ts/protocol/internal';
+import { capabilitiesAt, CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import { json } from '../../http/response/responses.ts';
 import type { Feature, RouteRecord } from '../route.ts';

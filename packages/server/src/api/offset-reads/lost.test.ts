@@ -1,7 +1,7 @@
 // Every read marks the placeholders that `recover --salvage` leaves for lost messages.
 
 import { Queen } from '@queen-ts/client';
-import { encodePlaceholder } from '@queen-ts/protocol/internal';
+import { encodePlaceholder } from '@queen-ts/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { engineEdge } from '../../testing/engine-edge.ts';
 

@@ -5,6 +5,7 @@ import {
   readChangedPartitions,
   readOffsetsAtTime,
   readRecords,
+  requireNewestGeneration,
   safeTimeUs,
 } from '@queen-ts/engine';
 import type {
@@ -17,7 +18,6 @@ import type {
   OffsetAtTime,
   Read,
 } from '@queen-ts/engine';
-import { requireNewestGeneration } from '@queen-ts/engine/internal';
 import {
   BrokerError,
   partitionIdText,
@@ -26,7 +26,7 @@ import {
   shown,
   TIME_WORDS,
 } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { Calendar } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readState, takeBody } from '../control.ts';

@@ -1,6 +1,6 @@
 // The pagination cursor of a partition listing. It is opaque to clients, so that its meaning can change.
 
-import { isLaneSeries } from '@queen-ts/base/internal';
+import { isLaneSeries } from '@queen-ts/base';
 
 const FORM = /^p1\.([0-9a-z]{1,10})$/;
 const RADIX = 36;

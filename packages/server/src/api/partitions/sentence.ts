@@ -3,7 +3,7 @@
 import { NO_CONSUMER_SECONDS } from '@queen-ts/engine';
 import type { Explanation, WaitReason } from '@queen-ts/engine';
 import { shown } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { Calendar } from '@queen-ts/protocol';
 import { capBody } from '../pop-mode/cap.ts';
 
 const SENTENCES: Readonly<

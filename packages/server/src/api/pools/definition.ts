@@ -1,9 +1,8 @@
 // Reads the body of a pool or of an override, and shows the stored one. The same body always gives the same bytes.
 
-import type { PoolView } from '@queen-ts/engine/internal';
-import { BrokerError, QUEUE_MODE_GROUP, shown } from '@queen-ts/protocol';
-import { patternProblem } from '@queen-ts/protocol/internal';
-import type { KeyOverride, PoolDefinition, PoolLimits } from '@queen-ts/protocol/internal';
+import type { PoolView } from '@queen-ts/engine';
+import { BrokerError, patternProblem, QUEUE_MODE_GROUP, shown } from '@queen-ts/protocol';
+import type { KeyOverride, PoolDefinition, PoolLimits } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import { readJsonBody } from '../../http/body/json-body.ts';
 import { refuseLongNames } from '../control.ts';

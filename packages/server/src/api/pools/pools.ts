@@ -1,16 +1,15 @@
 // Handlers of the routes of pools.
 
-import {
-  readIdleKeys,
-  readKeyPause,
-  readOverrides,
-  readPool,
-  readPools,
-} from '@queen-ts/engine/internal';
-import { BrokerError, shown } from '@queen-ts/protocol';
-import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
-import { POOL_LIMITS } from '@queen-ts/protocol/internal';
-import type { Calendar, KeyUse, Pause, SlotHolder } from '@queen-ts/protocol/internal';
+import { readIdleKeys, readKeyPause, readOverrides, readPool, readPools } from '@queen-ts/engine';
+import { BrokerError, POOL_LIMITS, shown } from '@queen-ts/protocol';
+import type {
+  Calendar,
+  CommandOf,
+  KeyUse,
+  OutcomeFor,
+  Pause,
+  SlotHolder,
+} from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { queryLimit } from '../../http/request/query-parameters.ts';

@@ -1,7 +1,7 @@
 // Bodies and responses of the routes of pools (docs/reference/pools.md). Bodies are strict, because a misspelt name would
 // remove a limit.
 
-import { POOL_LIMITS } from '@queen-ts/protocol/internal';
+import { POOL_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count } from '../fields.ts';
 import { InFlight, Pause, Rate, SentRate } from '../flow-control/schemas.ts';

@@ -12,8 +12,7 @@ import {
   workerHash,
   workerText,
 } from '@queen-ts/protocol';
-import type { SetModeCommand, SetModeOutcome } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { Calendar, SetModeCommand, SetModeOutcome } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';

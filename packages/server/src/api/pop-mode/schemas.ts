@@ -6,8 +6,8 @@ import {
   POP_DURATION_MS_MAX,
   POP_OPTION_RULES,
   RECEIPTS_MAX,
+  WAIT_MS_MAX,
 } from '@queen-ts/protocol';
-import { WAIT_MS_MAX } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import { Count, Milliseconds, PartitionId } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';

@@ -2,9 +2,8 @@
 // claim is released if the client has disconnected.
 
 import { assert } from '@queen-ts/base';
-import { BrokerError, renderFramedPop, renderPop } from '@queen-ts/protocol';
+import { BrokerError, dropClaims, renderFramedPop, renderPop } from '@queen-ts/protocol';
 import type { Outcome, PopOutcome, PopPath, PopRequest, RequestId } from '@queen-ts/protocol';
-import { dropClaims } from '@queen-ts/protocol/internal';
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
 import { ResponseRoom } from '../../http/budgets/response-room.ts';

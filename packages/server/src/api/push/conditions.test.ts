@@ -2,8 +2,7 @@
 
 import { TestMembers } from '@queen-ts/cluster/testing';
 import { dump, EngineDriver, pushCommand, restoredFrom } from '@queen-ts/engine/testing';
-import { DEFAULT_TENANT, PUSH_STATUS } from '@queen-ts/protocol';
-import { prebuildPush } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, prebuildPush, PUSH_STATUS } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { dueWorkNode } from '../../testing/due-work.ts';
 

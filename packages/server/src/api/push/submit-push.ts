@@ -6,13 +6,14 @@ import {
   ERRORS,
   isCutPush,
   isGranted,
+  joinPushOutcomesInSteps,
+  needsOfPush,
   notGranted,
   partsOfPush,
   PUSH_PART,
   PUSH_STATUS,
 } from '@queen-ts/protocol';
 import type { Outcome, PushCommand } from '@queen-ts/protocol';
-import { joinPushOutcomesInSteps, needsOfPush } from '@queen-ts/protocol/internal';
 import { deadlineIn } from '../../edge.ts';
 import type { HotEdge } from '../../edge.ts';
 import { paced } from '../../system/paced.ts';

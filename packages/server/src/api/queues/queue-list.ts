@@ -10,8 +10,7 @@ import type {
   QueueView,
 } from '@queen-ts/engine';
 import { partitionIdText, showQueueOptions } from '@queen-ts/protocol';
-import type { Piece } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { Calendar, Piece } from '@queen-ts/protocol';
 import { arrayPieces, objectPieces, Pieces } from '../../http/response/paced-json.ts';
 
 /** The full listing. `kv` and `timers` are the caller's rows and pending timers. */

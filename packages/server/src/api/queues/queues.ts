@@ -1,8 +1,17 @@
 // Queue resources: list, detail, depth, sizes, deletion (wire contract §7).
 
 import { assert } from '@queen-ts/base';
-import { readQueueDepth, readQueueDetail, readQueueLanes, readQueuePage } from '@queen-ts/engine';
-import { QUEUE_SORTS, readKvUsage, readQueueSizes, readTimerUsage } from '@queen-ts/engine';
+import {
+  QUEUE_SORTS,
+  readKvUsage,
+  readQueueDepth,
+  readQueueDetail,
+  readQueueLanes,
+  readQueuePage,
+  readQueueSizes,
+  readRoute,
+  readTimerUsage,
+} from '@queen-ts/engine';
 import type { PageFilter, QueueFilter } from '@queen-ts/engine';
 import { ignoredValue, quoted, renderDeleteQueue } from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
@@ -17,7 +26,6 @@ import { queryPage } from '../../http/request/query-parameters.ts';
 import { requestOptions } from '../request-options.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { fullQueueList, shortQueueList, queueDepth, queueDetail } from './queue-list.ts';
-import { readRoute } from '@queen-ts/engine/internal';
 
 /** Position of the queue in the path. */
 const QUEUE_SEGMENT = 4;

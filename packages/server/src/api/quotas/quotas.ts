@@ -1,8 +1,7 @@
 // Handlers that set a quota, show tenants, and delete one (wire contract §18).
 
-import { readTenant, readTenants } from '@queen-ts/engine';
+import { readTenant, readTenants, RESULT_ROW_BYTES } from '@queen-ts/engine';
 import type { TenantView } from '@queen-ts/engine';
-import { RESULT_ROW_BYTES } from '@queen-ts/engine/internal';
 import type { FeatureQuota, Quota } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';

@@ -1,7 +1,6 @@
 // `GET /api/v1/resources/state-budget`: how full the state budget is, and who holds it.
 
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
-import { readBudgetHolders } from '@queen-ts/engine/internal';
+import { ENGINE_LIMITS_DEFAULT, readBudgetHolders } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { READ_ERRORS } from '../../http/operation.ts';

@@ -1,7 +1,7 @@
 // Bodies and responses of repair and purge (docs/reference/repair-and-purge.md). The bodies are strict, because
 // ignoring a misspelt `offset` or `dryRun` would destroy messages.
 
-import { FLOW_LIMITS, REPAIR_ACTIONS } from '@queen-ts/protocol/internal';
+import { FLOW_LIMITS, REPAIR_ACTIONS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Offset, Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';

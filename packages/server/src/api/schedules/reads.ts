@@ -1,11 +1,10 @@
 // Shows schedules. Every read sees each write that was acknowledged before it, on any node.
 
 import { formatTimestampMs, utf8Size } from '@queen-ts/base';
-import { readSchedule, readSchedules } from '@queen-ts/engine/internal';
-import type { ScheduleView } from '@queen-ts/engine/internal';
-import { BrokerError, headersJson, shown } from '@queen-ts/protocol';
-import { SCHEDULE_LIMITS } from '@queen-ts/protocol/internal';
-import type { Calendar, ScheduleTiming } from '@queen-ts/protocol/internal';
+import { readSchedule, readSchedules } from '@queen-ts/engine';
+import type { ScheduleView } from '@queen-ts/engine';
+import { BrokerError, headersJson, SCHEDULE_LIMITS, shown } from '@queen-ts/protocol';
+import type { Calendar, ScheduleTiming } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
 import { queryOf, readState } from '../control.ts';

@@ -1,6 +1,6 @@
 // Bodies of the schedule routes. The protocol package reads the request; its schema describes it.
 
-import { MISSED_POLICIES, SCHEDULE_LIMITS } from '@queen-ts/protocol/internal';
+import { MISSED_POLICIES, SCHEDULE_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Headers, Microseconds, Milliseconds, Payload, SentHeaders } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';

@@ -1,10 +1,14 @@
 // Creates, changes, pauses, runs and deletes schedules.
 
 import { assert } from '@queen-ts/base';
-import { BrokerError, DEFAULT_TENANT, HEADER_LIMITS_DEFAULT, SEALING } from '@queen-ts/protocol';
-import type { OutcomeFor } from '@queen-ts/protocol';
-import { parseSchedule } from '@queen-ts/protocol/internal';
-import type { ScheduleCommand } from '@queen-ts/protocol/internal';
+import {
+  BrokerError,
+  DEFAULT_TENANT,
+  HEADER_LIMITS_DEFAULT,
+  parseSchedule,
+  SEALING,
+} from '@queen-ts/protocol';
+import type { OutcomeFor, ScheduleCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { bodyHandler, submitCommand } from '../control.ts';

@@ -5,6 +5,7 @@ import { readStreamPartitions, readStreamQueries, readStreamState } from '@queen
 import {
   BrokerError,
   DEFAULT_TENANT,
+  parseStreamClaim,
   parseStreamCycle,
   parseStreamPartitionFilter,
   parseStreamQuery,
@@ -12,7 +13,6 @@ import {
   partitionIdText,
   streamCycleBody,
 } from '@queen-ts/protocol';
-import { parseStreamClaim } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
 import type { Reservation } from '../../http/budgets/byte-budget.ts';

@@ -1,8 +1,7 @@
 // The check of a narrowed caller for what the leader does not check: reads, and the later parts of a large push.
 
-import { BrokerError } from '@queen-ts/protocol';
-import { deniedNeed } from '@queen-ts/protocol/internal';
-import type { Need } from '@queen-ts/protocol/internal';
+import { BrokerError, deniedNeed } from '@queen-ts/protocol';
+import type { Need } from '@queen-ts/protocol';
 import type { HotEdge } from '../../edge.ts';
 
 /** Throws `scope_denied` unless the caller is not narrowed, or its grants allow all of `needs`. */

@@ -7,14 +7,14 @@ import type {
   PopOptions,
   ReadOptions,
   RequestOptions,
+  WaitMark,
   WaitOptions,
   WriteCommand,
 } from '@queen-ts/cluster';
-import type { WaitMark } from '@queen-ts/cluster/internal';
-import type { EngineView, Read } from '@queen-ts/engine';
-import type { TopicView } from '@queen-ts/engine/internal';
+import type { EngineView, Read, TopicView } from '@queen-ts/engine';
 import type {
   Access,
+  Calendar,
   Id128,
   Outcome,
   PayloadReader,
@@ -22,7 +22,6 @@ import type {
   PopOutcome,
   ReceiptKey,
 } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
 import type { HotBroker } from '../../edge.ts';
 import type { ClientSession } from '../../http/request/principal.ts';
 import { ClientPresence } from '../../http/sockets/delivery.ts';

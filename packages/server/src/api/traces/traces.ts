@@ -4,7 +4,7 @@ import { encodeUtf8 } from '@queen-ts/base';
 import { readMessageTraces, readTraceNames, readTracesByName } from '@queen-ts/engine';
 import type { StoredTrace, TracePage, TracePaging } from '@queen-ts/engine';
 import { parseTrace, partitionIdText, TRACE_RETENTION_SECONDS_DEFAULT } from '@queen-ts/protocol';
-import type { Calendar } from '@queen-ts/protocol/internal';
+import type { Calendar } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
 import { bodyHandler, queryOf, readState, submitCommand } from '../control.ts';

@@ -3,17 +3,16 @@
 
 import type { RequestOptions } from '@queen-ts/cluster';
 import type { EngineView, FetchedEntry, Read } from '@queen-ts/engine';
-import { readLinkSources, withOriginals } from '@queen-ts/engine/internal';
-import { BrokerError } from '@queen-ts/protocol';
-import type { CommandOf, Outcome } from '@queen-ts/protocol';
+import { readLinkSources, withOriginals } from '@queen-ts/engine';
 import {
+  BrokerError,
   callerOfAccess,
   openPayload,
   queueOfItems,
   StoredMessages,
   withLinkedMessages,
-} from '@queen-ts/protocol/internal';
-import type { LinkedMessage } from '@queen-ts/protocol/internal';
+} from '@queen-ts/protocol';
+import type { CommandOf, LinkedMessage, Outcome } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { paced } from '../../system/paced.ts';
 import { ScopedBroker } from '../tenancy/scoped-broker.ts';

@@ -1,7 +1,6 @@
 // `POST /transaction` (wire contract §5). The scanner of the protocol package reads these bodies.
 
-import { PUSH_ITEMS_MAX } from '@queen-ts/protocol';
-import { ACK_ITEMS_MAX } from '@queen-ts/protocol/internal';
+import { ACK_ITEMS_MAX, PUSH_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
 import { Count, Offset, SentHeaders, Uuid } from '../fields.ts';

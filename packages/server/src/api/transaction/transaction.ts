@@ -7,9 +7,11 @@ import {
   DEFAULT_TENANT,
   Findings,
   inflationBytes,
+  parseTransactionInSteps,
   RECEIPTS_MAX,
   renderRolledBack,
   renderTransactionCounts,
+  renderTransactionInSteps,
   splitTransaction,
   tokensOf,
 } from '@queen-ts/protocol';
@@ -22,7 +24,6 @@ import type {
   TransactionContext,
   TransactionRequest,
 } from '@queen-ts/protocol';
-import { parseTransactionInSteps, renderTransactionInSteps } from '@queen-ts/protocol/internal';
 import type { RequestOptions } from '@queen-ts/cluster';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge, HotEdge } from '../../edge.ts';

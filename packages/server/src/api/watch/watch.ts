@@ -3,12 +3,12 @@
 import {
   BrokerError,
   DEFAULT_TENANT,
+  handedOver,
   isGranted,
   notGranted,
   QueryError,
   shown,
 } from '@queen-ts/protocol';
-import { handedOver } from '@queen-ts/protocol/internal';
 import type { HotEdge } from '../../edge.ts';
 import { requestHeader } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';

@@ -1,14 +1,8 @@
 // The message store of a test broker. Its background work runs in steps on a clock of its own: on the test's clock,
 // each poll would be a stop of `advance`, and nothing would be moved while that clock stands still.
 
-import { Pacer } from '@queen-ts/base/internal';
-import type {
-  HeadMark,
-  MessageStore,
-  StoredBlocks,
-  StoreHost,
-  StoreStatus,
-} from '@queen-ts/base/internal';
+import { Pacer } from '@queen-ts/base';
+import type { HeadMark, MessageStore, StoredBlocks, StoreHost, StoreStatus } from '@queen-ts/base';
 import { MemoryLog } from '@queen-ts/storage/memory-stores';
 import type { MemoryLogOptions } from '@queen-ts/storage/memory-stores';
 import { setImmediate } from 'node:timers';

@@ -47,7 +47,7 @@ export async function createOn(
   const broker = assemble(await startNode(config, { startMs, log }));
   try {
     if (paths.length > 0)
-      await (await import('@queen-ts/cli/internal')).applyFiles(broker.client, paths);
+      await (await import('@queen-ts/cli/apply')).applyFiles(broker.client, paths);
     return broker;
   } catch (error) {
     await broker.close();

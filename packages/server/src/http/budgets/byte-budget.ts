@@ -9,8 +9,8 @@
 //
 // Each caller has its own share and queues, and never waits behind another caller.
 
-import { shareOf, Shares } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
+import { shareOf, Shares } from '@queen-ts/base';
+import type { Caller } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import { SharedUsage } from './shared-usage.ts';
 

@@ -1,7 +1,7 @@
 // Bounds the memory of responses that clients have not read yet. A response counts until the operating system has
 // taken its last byte, or its connection ends.
 
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { ServerResponse } from 'node:http';
 import { LARGE_BODY_BYTES } from '../response/responses.ts';

@@ -1,6 +1,6 @@
 // The memory of one request's response, from its first read until the operating system has taken its last byte.
 
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller } from '@queen-ts/base';
 import type { ServerResponse } from 'node:http';
 import { ClientGoneError } from '../body/body.ts';
 import { LARGE_BODY_BYTES } from '../response/responses.ts';

@@ -4,7 +4,7 @@
 // Callers are not stored. A row is a count-min sketch: a caller has one cell in each of two tables, and holds the
 // smaller of the two sums. Two callers have both cells in common once in a million, and then have one share.
 
-import type { Caller, Tally } from '@queen-ts/base/internal';
+import type { Caller, Tally } from '@queen-ts/base';
 import { crc32 } from 'node:zlib';
 
 const TABLE_CELLS = 1024;

@@ -1,9 +1,8 @@
 // Who sends a request, and which queues it may see. Authentication sets it; handlers only read it.
 
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import type { BrokerError } from '@queen-ts/protocol';
-import type { Narrowing } from '@queen-ts/protocol/internal';
+import type { BrokerError, Narrowing } from '@queen-ts/protocol';
 import type { Exchange } from '../exchange.ts';
 
 /** The use of a key or a client token. */

@@ -1,7 +1,7 @@
 // The one place where errors become responses: stable codes by the table of `protocol`, everything
 // else a 500 that is logged with its stack, once. A client's own mistake is a debug line at most.
 
-import type { ReportInternalError } from '@queen-ts/cluster/internal';
+import type { ReportInternalError } from '@queen-ts/cluster';
 import { BrokerError, ERRORS, QueryError, renderError } from '@queen-ts/protocol';
 import type { ErrorCode, Refused } from '@queen-ts/protocol';
 import type { Logger } from 'pino';

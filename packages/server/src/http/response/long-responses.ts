@@ -1,6 +1,6 @@
 // Limits the number of long-running responses. Beyond a small number, the waiting ones sleep (ADR 0012).
 
-import { Shares } from '@queen-ts/base/internal';
+import { Shares } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { ServerResponse } from 'node:http';
 import { callerOf, principalOf } from '../request/principal.ts';

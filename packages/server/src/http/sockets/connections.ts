@@ -1,7 +1,7 @@
 // The client connections of one thread: their limit, each caller's share of it, and the write timeout.
 
-import { Shares } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
+import { Shares } from '@queen-ts/base';
+import type { Caller } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Socket } from 'node:net';
 import type { Sides } from './detach.ts';

@@ -2,8 +2,7 @@
 // the response is due (ADR 0012). Handlers do not notice this, because a response is built for whichever request and
 // response objects exist when it is due.
 
-import { assert } from '@queen-ts/base';
-import { BusyMap } from '@queen-ts/base/internal';
+import { assert, BusyMap } from '@queen-ts/base';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { OutgoingHttpHeaders, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';

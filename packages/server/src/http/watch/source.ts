@@ -1,6 +1,6 @@
 // How the watchers of a thread reach the partitions, which only the core thread can read (ADR 0095).
 
-import type { WatchedPlace } from '@queen-ts/engine/internal';
+import type { WatchedPlace } from '@queen-ts/engine';
 import type { ErrorCode } from '@queen-ts/protocol';
 
 /** Where a watcher is in its partition. */

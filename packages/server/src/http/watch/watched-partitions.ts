@@ -2,20 +2,17 @@
 // The engine reports every append, so the work does not depend on the number of watchers.
 
 import type { Clock } from '@queen-ts/base';
-import type { Broker } from '@queen-ts/cluster';
-import type { ReportInternalError } from '@queen-ts/cluster/internal';
-import type { EngineView, Read } from '@queen-ts/engine';
+import type { Broker, ReportInternalError } from '@queen-ts/cluster';
+import type { EngineView, PartitionListener, Read, WatchedPage } from '@queen-ts/engine';
 import {
   isHandedOver,
   listenToPartitions,
   needsLeader,
   readWatched,
   SiteState,
-} from '@queen-ts/engine/internal';
-import type { PartitionListener, WatchedPage } from '@queen-ts/engine/internal';
-import { BrokerError } from '@queen-ts/protocol';
+} from '@queen-ts/engine';
+import { BrokerError, renderEvents } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
-import { renderEvents } from '@queen-ts/protocol/internal';
 import { paced } from '../../system/paced.ts';
 import { namesOf, watchKey } from './source.ts';
 import type { Page, PageFailure, PageRequest, WatchSource } from './source.ts';

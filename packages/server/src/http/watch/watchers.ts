@@ -1,9 +1,8 @@
 // The watchers of one thread. Those at the same position of a partition share one read and its bytes. A watcher
 // gets its next page only when its connection has taken the last one, so nothing piles up for a slow reader.
 
-import type { Clock } from '@queen-ts/base';
-import { Turns } from '@queen-ts/base/internal';
-import type { Caller } from '@queen-ts/base/internal';
+import type { Caller, Clock } from '@queen-ts/base';
+import { Turns } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Writable } from 'node:stream';
 import type { ClientSession } from '../request/principal.ts';

@@ -1,7 +1,7 @@
 // How a member reports the damage and the repair of a segment.
 
-import { RepairPending } from '@queen-ts/cluster/internal';
-import type { Repairs } from '@queen-ts/storage/internal';
+import { RepairPending } from '@queen-ts/cluster';
+import type { Repairs } from '@queen-ts/storage';
 import type { Logger } from 'pino';
 
 const DAMAGED =

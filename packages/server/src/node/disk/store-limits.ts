@@ -1,7 +1,7 @@
 // The limits of the message store that follow from the settings and the memory limit.
 
-import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
-import type { StoreLimits } from '@queen-ts/storage/internal';
+import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage';
+import type { StoreLimits } from '@queen-ts/storage';
 import type { Config } from '../../config/config.ts';
 import { fitted } from '../../config/memory-fit.ts';
 

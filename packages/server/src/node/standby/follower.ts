@@ -1,8 +1,7 @@
 // Copies the source's entries into a mirror. It asks for the next entries while the disk writes the last ones.
 
 import type { Clock } from '@queen-ts/base';
-import type { NodeBroker, Scheduler } from '@queen-ts/cluster';
-import type { Mirror } from '@queen-ts/cluster/internal';
+import type { Mirror, NodeBroker, Scheduler } from '@queen-ts/cluster';
 import type { Logger } from 'pino';
 import type { FollowerStatus } from '../../monitoring/link-status.ts';
 import { pause } from './pause.ts';

@@ -1,7 +1,7 @@
 // The requests of a mirror to its source, over HTTP or HTTPS.
 
-import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
-import type { MirrorHeader } from '@queen-ts/cluster/internal';
+import { LINK_HOLD_PREFIX } from '@queen-ts/engine';
+import type { MirrorHeader } from '@queen-ts/cluster';
 import type { Entry } from '@queen-ts/raft';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';

@@ -3,11 +3,9 @@
 
 import { formatTimestampMs } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
-import type { NodeBroker, NodeId, Scheduler } from '@queen-ts/cluster';
-import type { Mirror } from '@queen-ts/cluster/internal';
+import type { Mirror, NodeBroker, NodeId, Scheduler } from '@queen-ts/cluster';
 import type { Message } from '@queen-ts/raft';
-import type { DataDirectory } from '@queen-ts/storage';
-import type { MirrorFile } from '@queen-ts/storage/internal';
+import type { DataDirectory, MirrorFile } from '@queen-ts/storage';
 import type { Logger } from 'pino';
 import type { SourceSettings } from '../../config/link-settings.ts';
 import type { Edge } from '../../edge.ts';

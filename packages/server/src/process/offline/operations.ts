@@ -4,7 +4,7 @@
 import { formatUuid } from '@queen-ts/base';
 import { contentsOf, loadOffline, loadStoppedMember, refound } from '@queen-ts/cluster';
 import type { NodeId, StoppedMember, StoppedMemberParts } from '@queen-ts/cluster';
-import { SiteState } from '@queen-ts/engine/internal';
+import { SiteState } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
 import {
   BackupReader,
@@ -14,10 +14,11 @@ import {
   installBackup,
   openDataDirectory,
   openForRecovery,
+  readMirrorFile,
   RestoreTarget,
+  SEGMENT_REMEDY,
 } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
-import { readMirrorFile, SEGMENT_REMEDY } from '@queen-ts/storage/internal';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { StartRefusal } from '../../system/refusal.ts';

@@ -1,10 +1,10 @@
 // Prepares the salvage of a stopped member's damaged segments (docs/internals/salvage.md).
 
-import type { Placeholder } from '@queen-ts/base/internal';
+import type { Placeholder } from '@queen-ts/base';
 import type { StoppedMember } from '@queen-ts/cluster';
-import { queueOfSeries, salvageState } from '@queen-ts/engine/internal';
-import type { Loss } from '@queen-ts/engine/internal';
-import type { Repairs, SegmentStore } from '@queen-ts/storage/internal';
+import { queueOfSeries, salvageState } from '@queen-ts/engine';
+import type { Loss } from '@queen-ts/engine';
+import type { Repairs, SegmentStore } from '@queen-ts/storage';
 import { StartRefusal } from '../../system/refusal.ts';
 
 /** The second pass confirms the first. More are needed only if a placeholder had no room, and has displaced a neighbour. */

@@ -6,16 +6,18 @@ import type { Broker, RequestOptions } from '@queen-ts/cluster';
 import { NO_OPENER, openDeadLetter, SealBindings, SEALING } from '@queen-ts/protocol';
 import type {
   DeadLetterRow,
+  JobsCommand,
   Outcome,
   PayloadOpener,
+  ProduceCommand,
   PushCommand,
+  PutScheduleCommand,
   ReplayDeadLetterCommand,
   Sealing,
   StreamCycleCommand,
   TimersCommand,
   TransactionCommand,
 } from '@queen-ts/protocol';
-import type { ProduceCommand, PutScheduleCommand, JobsCommand } from '@queen-ts/protocol/internal';
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import type { EncryptionSettings } from '../../config/encryption-settings.ts';
 import { paced } from '../../system/paced.ts';

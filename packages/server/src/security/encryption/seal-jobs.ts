@@ -1,9 +1,8 @@
 // Seals the payloads of jobs, each for the message that it becomes.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { SealBindings } from '@queen-ts/protocol';
-import type { JobsCommand } from '@queen-ts/protocol/internal';
-import { jobTransactionId, mintedJobId } from '@queen-ts/protocol/internal';
+import { jobTransactionId, mintedJobId, SealBindings } from '@queen-ts/protocol';
+import type { JobsCommand } from '@queen-ts/protocol';
 import { SEAL_SIZE } from './payload-cipher.ts';
 import type { Sealer } from './seal-timers.ts';
 

@@ -3,6 +3,7 @@
 
 import { assert, copyBytes, decodeUtf8, encodeUtf8, formatUuid } from '@queen-ts/base';
 import {
+  delayedIds,
   headersSizeAt,
   MINTED_TXN,
   PUSH_GROUP,
@@ -11,7 +12,6 @@ import {
   SEALING,
 } from '@queen-ts/protocol';
 import type { Id128, PushCommand } from '@queen-ts/protocol';
-import { delayedIds } from '@queen-ts/protocol/internal';
 import { SEAL_SIZE } from './payload-cipher.ts';
 import type { Cipher } from './tenant-cipher.ts';
 

@@ -2,9 +2,8 @@
 
 import { createHmac } from 'node:crypto';
 import { encodeUtf8 } from '@queen-ts/base';
-import { SealBindings } from '@queen-ts/protocol';
-import { scheduleTxn } from '@queen-ts/protocol/internal';
-import type { PutScheduleCommand, ScheduleDefinition } from '@queen-ts/protocol/internal';
+import { scheduleTxn, SealBindings } from '@queen-ts/protocol';
+import type { PutScheduleCommand, ScheduleDefinition } from '@queen-ts/protocol';
 import type { Sealer } from './seal-timers.ts';
 
 const FINGERPRINT_SIZE = 16;

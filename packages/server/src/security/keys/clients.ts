@@ -4,7 +4,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { Clock } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
-import type { StoredKey } from '@queen-ts/protocol/internal';
+import type { StoredKey } from '@queen-ts/protocol';
 import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose';
 import type { ClientSession } from '../../http/request/principal.ts';
 import { inBackground } from '../../system/background-calls.ts';

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
-import type { KeyTable, StoredKey } from '@queen-ts/protocol/internal';
+import type { KeyTable, StoredKey } from '@queen-ts/protocol';
 
 /** A request that finds the copy older than this waits for a refresh. */
 const AGE_US_MAX = 250_000;

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { BrokerError } from '@queen-ts/protocol';
-import type { Grant, Layers } from '@queen-ts/protocol/internal';
+import type { Grant, Layers } from '@queen-ts/protocol';
 import { z } from 'zod';
 import type { Principal } from '../../http/request/principal.ts';
 

@@ -1,7 +1,7 @@
 // The header `x-queen-scope`, with which a proxy narrows a request. It can only take rights away, so anyone may send it.
 
 import { BrokerError } from '@queen-ts/protocol';
-import type { Layers } from '@queen-ts/protocol/internal';
+import type { Layers } from '@queen-ts/protocol';
 import { z } from 'zod';
 
 /** `=name`, `^prefix` or `*`, read as the pattern of a grant. */

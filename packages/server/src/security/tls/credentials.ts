@@ -2,7 +2,7 @@
 // file or a path: a key that was pasted in place of its path must not reach the log.
 
 import type { TlsCredentials } from '@queen-ts/cluster';
-import { selfHandshakeProblem } from '@queen-ts/cluster/internal';
+import { selfHandshakeProblem } from '@queen-ts/cluster';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { checkServerIdentity, createSecureContext } from 'node:tls';

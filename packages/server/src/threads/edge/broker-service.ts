@@ -2,11 +2,10 @@
 // clients had left.
 
 import { unreachable } from '@queen-ts/base';
-import type { SharedRing } from '@queen-ts/base/internal';
+import type { SharedRing } from '@queen-ts/base';
 import type { RequestOptions, WriteCommand } from '@queen-ts/cluster';
-import { BrokerError } from '@queen-ts/protocol';
-import type { Outcome } from '@queen-ts/protocol';
-import { dropClaims, packPop } from '@queen-ts/protocol/internal';
+import { BrokerError, dropClaims, packPop } from '@queen-ts/protocol';
+import type { KeyTable, Outcome } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { ClientPresence } from '../../http/sockets/delivery.ts';
 import { NewestKeys } from '../../security/receipts/newest-keys.ts';
@@ -15,7 +14,6 @@ import type { JoinedBytes } from '../batch-codec.ts';
 import type { Sender } from '../channel.ts';
 import { readClaimed } from './claimed-payloads.ts';
 import type { BrokerCall, BrokerReply, CallError } from './messages.ts';
-import type { KeyTable } from '@queen-ts/protocol/internal';
 import { submitWithLinks } from '../../api/transaction/links.ts';
 import type { WatchSource } from '../../http/watch/source.ts';
 

@@ -1,4 +1,4 @@
-import { SharedRing } from '@queen-ts/base/internal';
+import { SharedRing } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
 import { BatchReader, BatchWriter } from '../batch-codec.ts';
 import { ClaimedPayloads, readClaimed } from './claimed-payloads.ts';

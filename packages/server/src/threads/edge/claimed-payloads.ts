@@ -1,12 +1,11 @@
 // The log bytes that rendering a pop needs. The core thread collects them, from memory or through the log
 // thread, and the worker serves them again as a PayloadReader.
 
-import { unshared } from '@queen-ts/base/internal';
-import { MERGED_BYTES_MAX } from '@queen-ts/cluster/internal';
-import type { PopPayloads } from '@queen-ts/cluster/internal';
-import { BlockReader } from '@queen-ts/protocol';
+import { unshared } from '@queen-ts/base';
+import { MERGED_BYTES_MAX } from '@queen-ts/cluster';
+import type { PopPayloads } from '@queen-ts/cluster';
+import { BlockReader, isSameBlock } from '@queen-ts/protocol';
 import type { BlockSpan, PayloadReader, PopOutcome } from '@queen-ts/protocol';
-import { isSameBlock } from '@queen-ts/protocol/internal';
 import { JoinedBytes } from '../batch-codec.ts';
 
 /** Up to this size a block is sent whole, without looking into it. */

@@ -3,8 +3,7 @@
 
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import { unreachable } from '@queen-ts/base';
-import type { TlsCredentials } from '@queen-ts/cluster';
-import type { InternalError } from '@queen-ts/cluster/internal';
+import type { InternalError, TlsCredentials } from '@queen-ts/cluster';
 import { parentPort, workerData } from 'node:worker_threads';
 import { pino } from 'pino';
 import { fitted } from '../../config/memory-fit.ts';

@@ -1,9 +1,15 @@
 // What the core thread and a worker send each other. Both run the same build, so nothing here has a version.
 
-import type { RingMemory } from '@queen-ts/base/internal';
+import type { RingMemory } from '@queen-ts/base';
 import type { TlsCredentials, WriteCommand } from '@queen-ts/cluster';
-import type { ErrorCode, Id128, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
-import type { ClockStep } from '@queen-ts/protocol/internal';
+import type {
+  ClockStep,
+  ErrorCode,
+  Id128,
+  PopCommand,
+  ReceiptKey,
+  RequestId,
+} from '@queen-ts/protocol';
 import type { Config } from '../../config/config.ts';
 import type { HttpLimits } from '../../http/sockets/http-server.ts';
 import type { Rings } from '../rings.ts';

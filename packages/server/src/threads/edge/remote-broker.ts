@@ -1,13 +1,19 @@
 // The broker of a worker: every call goes to the core thread.
 
 import { assert } from '@queen-ts/base';
-import type { Clock } from '@queen-ts/base';
-import type { SharedRing } from '@queen-ts/base/internal';
+import type { Clock, SharedRing } from '@queen-ts/base';
 import type { PopOptions, RequestOptions, WriteCommand } from '@queen-ts/cluster';
-import { mintRequestId, shareCall } from '@queen-ts/cluster/internal';
-import { BrokerError } from '@queen-ts/protocol';
+import { mintRequestId, shareCall } from '@queen-ts/cluster';
+import {
+  BrokerError,
+  Calendar,
+  prebuildPush,
+  unpackPop,
+  withItemResults,
+} from '@queen-ts/protocol';
 import type {
   Id128,
+  KeyTable,
   Outcome,
   PayloadReader,
   PopCommand,
@@ -15,13 +21,11 @@ import type {
   PushCommand,
   ReceiptKey,
 } from '@queen-ts/protocol';
-import { Calendar, prebuildPush, unpackPop, withItemResults } from '@queen-ts/protocol/internal';
 import type { HotBroker } from '../../edge.ts';
 import { SystemRng } from '../../system/system.ts';
 import type { Sender } from '../channel.ts';
 import { ClaimedPayloads } from './claimed-payloads.ts';
 import type { BrokerCall, BrokerReply, ClusterFacts } from './messages.ts';
-import type { KeyTable } from '@queen-ts/protocol/internal';
 import type { WatchSource } from '../../http/watch/source.ts';
 
 const NO_PAYLOADS = new ClaimedPayloads();

@@ -15,7 +15,7 @@ import type { ClusterFacts, ToCore, ToWorker, WorkerSettings } from './messages.
 import { releaseLimits } from '../../http/budgets/shared-limits.ts';
 import { addReport, EMPTY_REPORT } from './thread-counters.ts';
 import { Tunnels } from './tunnel.ts';
-import type { ReportInternalError } from '@queen-ts/cluster/internal';
+import type { ReportInternalError } from '@queen-ts/cluster';
 
 /** Beside this module, as source and in every bundle. */
 const ENTRY = new URL(`edge-worker${extname(import.meta.filename)}`, import.meta.url);

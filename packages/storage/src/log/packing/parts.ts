@@ -6,7 +6,7 @@
 //   4n    for each part: the size of its content, and its stored size
 //   …     the parts. One that is stored in fewer bytes than it has is a Zstandard frame
 
-import { setBytes } from '@queen-ts/base/internal';
+import { setBytes } from '@queen-ts/base';
 import { viewOf } from '../../big-endian.ts';
 import { decompress } from './compressor.ts';
 import type { FrameSource } from './compressor.ts';

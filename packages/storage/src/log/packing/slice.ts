@@ -11,7 +11,7 @@
 //                 if split, see parts.ts
 
 import { crc32 } from '@node-rs/crc32';
-import { setBytes } from '@queen-ts/base/internal';
+import { setBytes } from '@queen-ts/base';
 import { u32At, viewOf } from '../../big-endian.ts';
 import type { LogKey } from '../keys.ts';
 import { decompress } from './compressor.ts';

@@ -4,7 +4,7 @@
 
 import type { Worker } from 'node:worker_threads';
 
-import type { SharedRing } from '@queen-ts/base/internal';
+import type { SharedRing } from '@queen-ts/base';
 import type { Entry } from '@queen-ts/raft';
 
 import type { FailureLatch } from '../../failure-latch.ts';

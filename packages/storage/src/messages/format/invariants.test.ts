@@ -1,5 +1,4 @@
-import { InvariantError } from '@queen-ts/base';
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { InvariantError, ROW, RowList } from '@queen-ts/base';
 import { expect, it } from 'vitest';
 
 import { LEVEL } from '../../log/packing/zstd.ts';

@@ -2,7 +2,7 @@
 // garbage. Its first line is the CRC-32 of the second, in decimal; the second is JSON.
 
 import { crc32 } from '@node-rs/crc32';
-import type { HeadMark } from '@queen-ts/base/internal';
+import type { HeadMark } from '@queen-ts/base';
 
 import type { SegmentShape } from './segment-writer.ts';
 import { withTerms } from './terms.ts';

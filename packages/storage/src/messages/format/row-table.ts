@@ -6,8 +6,8 @@
 //   13 × 9     for each column: its least value (float64), and its width in bytes (0, 1, 2, 4, or 8 for a float64)
 //   n × width  for each column: its values minus the least
 
-import { ROW } from '@queen-ts/base/internal';
-import type { RowList, Rows } from '@queen-ts/base/internal';
+import { ROW } from '@queen-ts/base';
+import type { RowList, Rows } from '@queen-ts/base';
 
 import { viewOf } from '../../big-endian.ts';
 

@@ -1,9 +1,8 @@
 // Writes one segment from sorted rows, front to back, so that it can go to a file or straight into a snapshot.
 // Payload pages and groups of directory pages alternate. The sample and the index are the last two pages.
 
-import { assert, ByteWriter } from '@queen-ts/base';
-import { ROW, RowList } from '@queen-ts/base/internal';
-import type { Rows } from '@queen-ts/base/internal';
+import { assert, ByteWriter, ROW, RowList } from '@queen-ts/base';
+import type { Rows } from '@queen-ts/base';
 
 import { Compressor } from '../../log/packing/compressor.ts';
 import type { Part } from '../../log/packing/parts.ts';

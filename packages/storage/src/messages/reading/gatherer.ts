@@ -1,7 +1,7 @@
 // Starts the job that copies a range of entries out of large segments, and collects its outputs (ADR 0091).
 
-import { FAMILY, firstWhere, RowList } from '@queen-ts/base/internal';
-import type { Gathered, Gathering, GatherQuery } from '@queen-ts/base/internal';
+import { FAMILY, firstWhere, RowList } from '@queen-ts/base';
+import type { Gathered, Gathering, GatherQuery } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import type { GatherOptions } from '../segment-work/gather.ts';

@@ -1,7 +1,7 @@
 // A position in the directory of a segment.
 
-import { ROW } from '@queen-ts/base/internal';
-import type { BlockQuery } from '@queen-ts/base/internal';
+import { ROW } from '@queen-ts/base';
+import type { BlockQuery } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import { endOf } from '../format/row-table.ts';

@@ -1,7 +1,7 @@
 // Finds the segment that holds a block or an address, and leaves an iterator at its row.
 
-import { firstWhere, ROW } from '@queen-ts/base/internal';
-import type { BlockQuery } from '@queen-ts/base/internal';
+import { firstWhere, ROW } from '@queen-ts/base';
+import type { BlockQuery } from '@queen-ts/base';
 
 import type { Family } from '../catalog.ts';
 import type { Segment } from '../format/manifest.ts';

@@ -1,7 +1,7 @@
 // The reads of the message store, which run on the core thread: blocks by offset or time, bytes by address, and
 // the prefetching that keeps both from waiting for the disk.
 
-import { FAMILY, isLaneSeries, RECORD_SERIES, ROW } from '@queen-ts/base/internal';
+import { FAMILY, isLaneSeries, RECORD_SERIES, ROW } from '@queen-ts/base';
 import type {
   BlockQuery,
   FoundBlock,
@@ -10,7 +10,7 @@ import type {
   PrefetchEnd,
   StoredBlocks,
   StoredRange,
-} from '@queen-ts/base/internal';
+} from '@queen-ts/base';
 
 import type { Catalog, Family } from '../catalog.ts';
 import { completeIndexOf } from '../format/manifest.ts';

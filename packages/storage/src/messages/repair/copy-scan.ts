@@ -1,8 +1,8 @@
 // Reads the rows of one segment for a repair, in order or by their address. The segment may be on any member, and may
 // be damaged itself: unreadable directory pages are skipped, and are reported as gaps.
 
-import { firstWhere, ROW, RowList } from '@queen-ts/base/internal';
-import type { Rows } from '@queen-ts/base/internal';
+import { firstWhere, ROW, RowList } from '@queen-ts/base';
+import type { Rows } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import { endOf, RowTable } from '../format/row-table.ts';

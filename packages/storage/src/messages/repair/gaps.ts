@@ -1,7 +1,7 @@
 // The keys of rows, and the ranges of keys that unreadable directory pages hide.
 
-import { ROW } from '@queen-ts/base/internal';
-import type { Rows } from '@queen-ts/base/internal';
+import { ROW } from '@queen-ts/base';
+import type { Rows } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 

@@ -10,9 +10,8 @@
 //
 // The block's address in the log is the same on all members, so bytes are looked up by address, under both series.
 
-import { assert } from '@queen-ts/base';
-import { FAMILY, firstWhere, isLaneSeries, ROW, RowList } from '@queen-ts/base/internal';
-import type { IsLive } from '@queen-ts/base/internal';
+import { assert, FAMILY, firstWhere, isLaneSeries, ROW, RowList } from '@queen-ts/base';
+import type { IsLive } from '@queen-ts/base';
 
 import { LEVEL } from '../../log/packing/zstd.ts';
 import type { Segment } from '../format/manifest.ts';

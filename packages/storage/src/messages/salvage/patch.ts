@@ -1,7 +1,7 @@
 // Writes a segment again, without its unreadable pieces and with placeholders.
 
-import { ROW, RowList } from '@queen-ts/base/internal';
-import type { Placeholder } from '@queen-ts/base/internal';
+import { ROW, RowList } from '@queen-ts/base';
+import type { Placeholder } from '@queen-ts/base';
 
 import type { SegmentShape, SegmentWriter } from '../format/segment-writer.ts';
 import type { CopyRow } from '../repair/copy-scan.ts';

@@ -1,6 +1,6 @@
 // Reads the rows of a damaged segment, as far as its directory pages are intact.
 
-import { ROW } from '@queen-ts/base/internal';
+import { ROW } from '@queen-ts/base';
 
 import { viewOf } from '../../big-endian.ts';
 import type { Segment } from '../format/manifest.ts';

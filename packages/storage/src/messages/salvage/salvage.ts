@@ -1,6 +1,6 @@
 // Replaces the damaged segments of a stopped node by what can still be read of them (docs/internals/salvage.md).
 
-import type { Placeholder, Remains } from '@queen-ts/base/internal';
+import type { Placeholder, Remains } from '@queen-ts/base';
 
 import { LEVEL } from '../../log/packing/zstd.ts';
 import type { Segment } from '../format/manifest.ts';

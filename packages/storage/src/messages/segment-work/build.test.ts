@@ -1,7 +1,6 @@
 // A move from packed records whose slices are split at large blocks.
 
-import { SeededRng } from '@queen-ts/base';
-import { FAMILY, ROW, RowList } from '@queen-ts/base/internal';
+import { FAMILY, ROW, RowList, SeededRng } from '@queen-ts/base';
 import { expect, it } from 'vitest';
 import { Packer } from '../../log/packing/packer.ts';
 import { decodeParts, LARGE_BLOCK_BYTES } from '../../log/packing/parts.ts';

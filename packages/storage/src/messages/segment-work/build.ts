@@ -1,6 +1,6 @@
 // Builds the segments of one move: it reads the live pieces from the log, and sorts them by family and series.
 
-import { FAMILY, ROW, RowList } from '@queen-ts/base/internal';
+import { FAMILY, ROW, RowList } from '@queen-ts/base';
 
 import { LEVEL } from '../../log/packing/zstd.ts';
 import { SegmentWriter } from '../format/segment-writer.ts';

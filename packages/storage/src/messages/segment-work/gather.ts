@@ -1,9 +1,8 @@
 // Copies the blocks of a range of entries out of segments, and lists them in commit order (ADR 0091). It reads each
 // file front to back: first its directory, then the pages that hold such a block.
 
-import { assert } from '@queen-ts/base';
-import { isLaneSeries, ROW, RowList } from '@queen-ts/base/internal';
-import type { GatherRange } from '@queen-ts/base/internal';
+import { assert, isLaneSeries, ROW, RowList } from '@queen-ts/base';
+import type { GatherRange } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import type { RowTable } from '../format/row-table.ts';

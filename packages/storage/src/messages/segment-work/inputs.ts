@@ -1,6 +1,6 @@
 // What the store's jobs read.
 
-import type { EntryHead, StoredRange } from '@queen-ts/base/internal';
+import type { EntryHead, StoredRange } from '@queen-ts/base';
 import type { EntryType } from '@queen-ts/raft';
 
 import type { Part } from '../../log/packing/parts.ts';

@@ -1,6 +1,6 @@
 // Reads one segment front to back, for the jobs. It uses no cache, and reuses its buffer for payloads.
 
-import { ROW } from '@queen-ts/base/internal';
+import { ROW } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import { RowTable } from '../format/row-table.ts';

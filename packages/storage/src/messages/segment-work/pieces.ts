@@ -1,7 +1,7 @@
 // The bytes of one move, which are read in the order of the log and written in the order of a segment.
 
-import { FAMILY, ROW } from '@queen-ts/base/internal';
-import type { RowList } from '@queen-ts/base/internal';
+import { FAMILY, ROW } from '@queen-ts/base';
+import type { RowList } from '@queen-ts/base';
 
 import { PAYLOAD_CHUNK_BYTES } from '../../log/keys.ts';
 import { LARGE_BLOCK_BYTES } from '../../log/packing/parts.ts';

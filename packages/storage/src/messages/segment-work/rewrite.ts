@@ -1,7 +1,6 @@
 // The jobs that read whole segments: merging them, leaving out their dead rows, and verifying them.
 
-import { assert } from '@queen-ts/base';
-import { ROW } from '@queen-ts/base/internal';
+import { assert, ROW } from '@queen-ts/base';
 
 import { corruption } from '../../errors.ts';
 import { LEVEL } from '../../log/packing/zstd.ts';

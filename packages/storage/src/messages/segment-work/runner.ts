@@ -3,7 +3,7 @@
 // its next step.
 
 import { crc32 } from '@node-rs/crc32';
-import type { EntryHead } from '@queen-ts/base/internal';
+import type { EntryHead } from '@queen-ts/base';
 
 import type { TermStart } from '../format/terms.ts';
 import type { NewFile } from '../segment-files.ts';

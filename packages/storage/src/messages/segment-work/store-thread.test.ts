@@ -1,6 +1,6 @@
 // Both sides of the store's thread, joined by a channel, rewrite a segment on a real disk.
 
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { ROW, RowList } from '@queen-ts/base';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, openSync, closeSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

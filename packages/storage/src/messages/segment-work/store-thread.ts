@@ -8,7 +8,7 @@
 import { writeSync } from 'node:fs';
 import type { MessagePort, Worker } from 'node:worker_threads';
 
-import { PACED_STEP_US } from '@queen-ts/base/internal';
+import { PACED_STEP_US } from '@queen-ts/base';
 
 import { describeError, StorageError } from '../../errors.ts';
 import { logKey, ORIGIN_INDEX } from '../../log/keys.ts';

@@ -1,8 +1,7 @@
 // Receives the segments that a returning member has missed into its own store (ADR 0070). The manifest lists them as
 // staged. An interrupted transfer can therefore resume, even after a restart or with another sender.
 
-import { assert } from '@queen-ts/base';
-import { ROW } from '@queen-ts/base/internal';
+import { assert, ROW } from '@queen-ts/base';
 
 import { filesOf } from '../format/manifest.ts';
 import type { Segment, Staged } from '../format/manifest.ts';

@@ -1,8 +1,7 @@
 // Reads the segments of a snapshot or a backup.
 
-import { assert } from '@queen-ts/base';
-import { ROW } from '@queen-ts/base/internal';
-import type { IsLive } from '@queen-ts/base/internal';
+import { assert, ROW } from '@queen-ts/base';
+import type { IsLive } from '@queen-ts/base';
 
 import { ChunkPacker } from '../../chunk-packer.ts';
 import { corruption, StorageError } from '../../errors.ts';

@@ -1,6 +1,6 @@
 // What the store's background tasks share: their dependencies, and their way to wait and stop.
 
-import type { StoreHost, TaskName } from '@queen-ts/base/internal';
+import type { StoreHost, TaskName } from '@queen-ts/base';
 
 import { StorageError } from '../../errors.ts';
 import type { Pace } from '../segment-work/runner.ts';

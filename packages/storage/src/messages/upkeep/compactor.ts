@@ -1,7 +1,7 @@
 // Removes dead data from segments, and merges small ones. Data is dropped only once both checkpoints contain the state
 // that found it dead, so that a start from either of them finds all that it retains.
 
-import type { IsLive, Judge } from '@queen-ts/base/internal';
+import type { IsLive, Judge } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import type { Selection } from '../segment-work/rewrite.ts';

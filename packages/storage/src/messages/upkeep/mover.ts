@@ -18,9 +18,8 @@
 // `agedIndex` and `wantedIndex` only decide when a move is due.
 
 import { crc32 } from '@node-rs/crc32';
-import { assert } from '@queen-ts/base';
-import { RowList } from '@queen-ts/base/internal';
-import type { EntryHead, Judge } from '@queen-ts/base/internal';
+import { assert, RowList } from '@queen-ts/base';
+import type { EntryHead, Judge } from '@queen-ts/base';
 
 import { completeIndexOf, withMarks } from '../format/manifest.ts';
 import type { Manifest } from '../format/manifest.ts';

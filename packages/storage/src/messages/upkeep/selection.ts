@@ -1,7 +1,7 @@
 // Tests the rows of a segment. It reads only directory pages, in the background and past the cache.
 
-import { ROW } from '@queen-ts/base/internal';
-import type { IsLive } from '@queen-ts/base/internal';
+import { ROW } from '@queen-ts/base';
+import type { IsLive } from '@queen-ts/base';
 
 import type { Segment } from '../format/manifest.ts';
 import { RowTable } from '../format/row-table.ts';

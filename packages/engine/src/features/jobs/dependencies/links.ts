@@ -2,7 +2,7 @@
 // neither a wide fan-out nor a long chain prolongs a cycle.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import type { JobState } from '@queen-ts/protocol/internal';
+import type { JobState } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { firstKeys } from '../../../state/scans.ts';
 import type { State } from '../../../state/state.ts';

@@ -1,7 +1,6 @@
 // The leader's background work on parents: the next step, the failure with a child, and the cancellation of descendants.
 
-import { END_REASON } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { END_REASON, SUSPENDED_US } from '@queen-ts/protocol';
 import { fileDeadLetter } from '../../../messaging/dead-letters/file.ts';
 import { appendNotices } from '../../../messaging/dead-letters/notices.ts';
 import { passReserved } from '../../../messaging/dead-letters/pass-reserved.ts';

@@ -1,10 +1,8 @@
 // Refuses a step whose children could never end. A job waits for its dependencies and children, and in an ordered
 // partition for a waiting parent ahead of it. No such path may lead from a child to the step's job or its ancestors.
 
-import type { Refused } from '@queen-ts/protocol';
-import { shown } from '@queen-ts/protocol';
-import type { JobItem, JobsCommand } from '@queen-ts/protocol/internal';
-import { JOB_LIMITS } from '@queen-ts/protocol/internal';
+import type { JobItem, JobsCommand, Refused } from '@queen-ts/protocol';
+import { JOB_LIMITS, shown } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';

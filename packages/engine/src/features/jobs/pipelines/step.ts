@@ -1,9 +1,8 @@
 // Ends a step of a job: stores its children, and gives its message back to wait for them, in one entry.
 
 import { utf8Size } from '@queen-ts/base';
-import type { Refused } from '@queen-ts/protocol';
-import type { JobStep, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
-import { mintedJobId } from '@queen-ts/protocol/internal';
+import type { JobsCommand, JobsOutcome, JobStep, Refused } from '@queen-ts/protocol';
+import { mintedJobId } from '@queen-ts/protocol';
 import { countUnstarted, refund } from '../../../messaging/flow-control/refund.ts';
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
 import { admitCost } from '../../../state/cost.ts';

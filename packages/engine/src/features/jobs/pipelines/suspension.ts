@@ -1,8 +1,7 @@
 // Keeps a job that waits for its children from its group. An ordered cursor gets a backoff without an end, and a
 // hand-out such a delay. The record decides: after a seek, a repair or a change of mode, the next claim holds it again.
 
-import { EFFECT } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol/internal';
+import { EFFECT, SUSPENDED_US } from '@queen-ts/protocol';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import {
   NO_ATTEMPT,

@@ -1,7 +1,7 @@
 // Finds the running jobs whose lease has expired. No entry is written when that happens, and the worker may still ack
 // or renew, so the record stays `running` and each read compares the times.
 
-import { JOB_STATES } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { retainedRow } from '../places.ts';
 import { JOB_FLAG, hasFlag } from '../records/record.ts';

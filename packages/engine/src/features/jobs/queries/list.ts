@@ -1,8 +1,8 @@
 // Lists jobs, newest first. Each filter is a union of ranges of an index, and two filters leapfrog each other, so
 // a page visits few jobs that are not on it.
 
-import { JOB_STATES } from '@queen-ts/protocol/internal';
-import type { JobState } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
+import type { JobState } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';

@@ -1,9 +1,15 @@
 // Reads of single jobs and of counts. The results are copies, and still sealed.
 
-import { BlockReader, BrokerError, isGranted, splitContent } from '@queen-ts/protocol';
-import type { Id128 } from '@queen-ts/protocol';
-import { JOB_STATES, jobTransactionId, storedMessageAt } from '@queen-ts/protocol/internal';
-import type { SealedPayload } from '@queen-ts/protocol/internal';
+import {
+  BlockReader,
+  BrokerError,
+  isGranted,
+  JOB_STATES,
+  jobTransactionId,
+  splitContent,
+  storedMessageAt,
+} from '@queen-ts/protocol';
+import type { Id128, SealedPayload } from '@queen-ts/protocol';
 import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
 import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';

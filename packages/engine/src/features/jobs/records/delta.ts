@@ -2,7 +2,7 @@
 // (docs/internals/format/jobs.md).
 
 import { ByteReader, ByteWriter, assert } from '@queen-ts/base';
-import { JOB_STATES } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
 import { decodeJob, readData, readPlaces, sharedPlaces, writeData, writePlaces } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 

@@ -1,7 +1,7 @@
 // Counts jobs, and finds them by state, partition name, key and time of their end. All of it is derived from the records.
 
-import { JOB_STATES } from '@queen-ts/protocol/internal';
-import type { JobState } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
+import type { JobState } from '@queen-ts/protocol';
 import { JobLimits } from '../../../state/job-limits.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import type { State } from '../../../state/state.ts';

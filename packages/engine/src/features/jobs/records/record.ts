@@ -1,10 +1,8 @@
 // The record of a job, and its bytes (docs/internals/format/jobs.md).
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import type { Id128 } from '@queen-ts/protocol';
-import { JOB_STATES } from '@queen-ts/protocol/internal';
-import type { JobState } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
+import type { Id128, JobState } from '@queen-ts/protocol';
 
 /** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
 export interface JobPlace {

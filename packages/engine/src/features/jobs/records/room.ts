@@ -2,9 +2,8 @@
 // the job would then run again.
 
 import { utf8Size } from '@queen-ts/base';
-import type { Refused } from '@queen-ts/protocol';
-import { resultSize } from '@queen-ts/protocol/internal';
-import type { JobReport } from '@queen-ts/protocol/internal';
+import type { JobReport, Refused } from '@queen-ts/protocol';
+import { resultSize } from '@queen-ts/protocol';
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { refuseFinishingOverQuota } from '../../quotas/enforce.ts';

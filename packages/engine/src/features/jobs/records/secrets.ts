@@ -2,10 +2,8 @@
 // that an ack concerns.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { BrokerError, SealBindings } from '@queen-ts/protocol';
-import type { PayloadOpener, Refused } from '@queen-ts/protocol';
-import { openPayload } from '@queen-ts/protocol/internal';
-import type { SealedPayload } from '@queen-ts/protocol/internal';
+import { BrokerError, openPayload, SealBindings } from '@queen-ts/protocol';
+import type { PayloadOpener, Refused, SealedPayload } from '@queen-ts/protocol';
 import type { ErrorText } from '../../../messaging/ack/error-text.ts';
 import { splitStack } from '../../../messaging/ack/error-text.ts';
 import { Routes } from '../../../state/routing/routes.ts';

@@ -1,7 +1,6 @@
 // The memory of a job, as its queue and the state budget count it.
 
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { JOB_STATES } from '@queen-ts/protocol/internal';
+import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import { isOpenState } from './record.ts';
 import type { Job } from './record.ts';
 import { INLINE_BYTES_MAX, inlineBytes } from './data.ts';

@@ -2,9 +2,8 @@
 // follow from those.
 
 import { assert } from '@queen-ts/base';
-import type { EffectOf } from '@queen-ts/protocol';
-import { JOB_STATES, isJobId } from '@queen-ts/protocol/internal';
-import type { JobState } from '@queen-ts/protocol/internal';
+import type { EffectOf, JobState } from '@queen-ts/protocol';
+import { JOB_STATES, isJobId } from '@queen-ts/protocol';
 import { firstKeys } from '../../../state/scans.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import type { State } from '../../../state/state.ts';

@@ -1,7 +1,7 @@
 // The changes of state that a job may make. `storeJob` asserts them, and every change of a record passes there.
 
-import { JOB_STATES } from '@queen-ts/protocol/internal';
-import type { JobState } from '@queen-ts/protocol/internal';
+import { JOB_STATES } from '@queen-ts/protocol';
+import type { JobState } from '@queen-ts/protocol';
 
 /** By state, the other states that may follow. A record may also be removed, in any state. */
 const NEXT_STATES: Readonly<Record<JobState, readonly JobState[]>> = {

@@ -1,7 +1,7 @@
 // Every change of a record passes here, so that its version, its deadline and its side rows follow.
 
 import { assert, encodeUtf8 } from '@queen-ts/base';
-import type { JobReport, JobState } from '@queen-ts/protocol/internal';
+import type { JobReport, JobState } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';

@@ -1,10 +1,14 @@
 // Decides which jobs of a submit can be stored, before the first effect.
 
 import { utf8Size } from '@queen-ts/base';
-import type { Refused, TransactionCommand } from '@queen-ts/protocol';
-import { SEALING, shown } from '@queen-ts/protocol';
-import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
-import { mintedJobId } from '@queen-ts/protocol/internal';
+import type {
+  JobItem,
+  JobsCommand,
+  JobsOutcome,
+  Refused,
+  TransactionCommand,
+} from '@queen-ts/protocol';
+import { mintedJobId, SEALING, shown } from '@queen-ts/protocol';
 import { refusePaused } from '../../../messaging/push/paused.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { encryptionRequired, missingKey } from '../../../messaging/push/sealing.ts';

@@ -1,8 +1,7 @@
 // A submit with `followUp` whose key an open job has. Its payload must still run, after that job.
 
-import { SEALING, joinContent } from '@queen-ts/protocol';
-import type { JobItem } from '@queen-ts/protocol/internal';
-import { jobTransactionId } from '@queen-ts/protocol/internal';
+import { jobTransactionId, joinContent, SEALING } from '@queen-ts/protocol';
+import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isHeldJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';

@@ -11,16 +11,16 @@ import {
 } from '@queen-ts/base';
 import {
   ID_WORDS,
+  jobIdIn,
+  jobTransactionId,
   MINTED_TXN,
   PUSH_ITEM,
   PUSH_STATUS,
   SEALING,
-  ZERO_ID,
   shown,
+  ZERO_ID,
 } from '@queen-ts/protocol';
-import type { Id128, PushCommand } from '@queen-ts/protocol';
-import type { JobItem } from '@queen-ts/protocol/internal';
-import { jobIdIn, jobTransactionId } from '@queen-ts/protocol/internal';
+import type { Id128, JobItem, PushCommand } from '@queen-ts/protocol';
 import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { derivedId } from '../../../messaging/push/single-push.ts';

@@ -1,8 +1,8 @@
 // Finds the job that an id, a transaction id or a key names. A name that a caller with limited grants has chosen never
 // answers another caller's submit, unless that is to the same partition.
 
-import { allows } from '@queen-ts/protocol/internal';
-import type { JobItem } from '@queen-ts/protocol/internal';
+import { allows } from '@queen-ts/protocol';
+import type { JobItem } from '@queen-ts/protocol';
 import type { Scope } from '../../../state/tenancy/scope.ts';
 import { chargeWork } from '../../../state/work.ts';
 import { mayUseJob } from '../access.ts';

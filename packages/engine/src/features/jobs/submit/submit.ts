@@ -3,7 +3,7 @@
 
 import { assert, idPlus } from '@queen-ts/base';
 import { PUSH_STATUS, SEALING, joinContent } from '@queen-ts/protocol';
-import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
+import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
