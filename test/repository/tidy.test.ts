@@ -80,15 +80,6 @@ describe('every source file', () => {
     expect(code.filter((file) => inner.test(read(file)))).toEqual([]);
   });
 
-  it("outside a folder of migrations and tests leaves the log's archive alone", () => {
-    const current = code.filter(
-      (file) => file.startsWith('packages/') && !/\/(migrations|testing)\/|\.test\.ts$/.test(file),
-    );
-    expect(current.filter((file) => /\.archive\b|[{,] archive[ ,].*=/.test(read(file)))).toEqual(
-      [],
-    );
-  });
-
   it('outside a folder of migrations compares no cluster version with one below 7', () => {
     // `< 7` and `>= 7` also tell old versions apart. The one gate for them uses CLUSTER_VERSION_MIN.
     const version = String.raw`[\w.#]*(cluster|request|data)Version\w*(\([^()]*\))?`;

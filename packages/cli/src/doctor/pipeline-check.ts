@@ -28,8 +28,7 @@ export async function checkPipelines(queen: Queen): Promise<Finding> {
       after = nextAfter;
     }
   } catch (error) {
-    if (!(error instanceof QueenError) || (error.code !== 'cluster_version' && isOutage(error)))
-      throw error;
+    if (!(error instanceof QueenError) || isOutage(error)) throw error;
     return { status: 'skip', detail: error.message };
   }
   const problems: string[] = [];
