@@ -9,6 +9,7 @@ import type { CliContext } from '../host.ts';
 const CHUNK_BYTES = 512 * 1024;
 const PEEK_LINES_MAX = 1_000_000;
 const LINE_FEED = 0x0a;
+const RETURN = 0x0d;
 const LINE_END = /\r\n?|\n/;
 
 /** The longest line, row or value that is held as a whole. */
@@ -128,7 +129,7 @@ export async function* readLines(source: Source): AsyncGenerator<Line[]> {
       decoder ??= new TextDecoder(getBOMEncoding(chunk) ?? 'utf-8', { fatal: true });
       // Line by line, so that the error of a bad byte has its line.
       for (let at = 0, end = 0; at < chunk.length; at = end) {
-        end = chunk.indexOf(LINE_FEED, at) + 1 || chunk.length;
+        end = endOfLine(chunk, at, decoder.encoding);
         endBytes += end - at;
         addText(decoder.decode(chunk.subarray(at, end), { stream: true }));
       }
@@ -146,6 +147,13 @@ export async function* readLines(source: Source): AsyncGenerator<Line[]> {
     yield lines;
     throw lineError(source, number, 'this is not UTF-8 text, or has a NUL: save the file as UTF-8');
   }
+}
+
+/** The position after the next line ending, whose byte is followed by a zero in UTF-16LE. */
+function endOfLine(chunk: Uint8Array, from: number, encoding: string): number {
+  let at = from;
+  while (at < chunk.length && chunk[at] !== LINE_FEED && chunk[at] !== RETURN) at += 1;
+  return Math.min(chunk.length, at + (encoding === 'utf-16le' ? 2 : 1));
 }
 
 /** A pipe may deliver the two bytes of a byte order mark apart. */
