@@ -3,14 +3,16 @@
 import cliTruncate from 'cli-truncate';
 import prettyBytes from 'pretty-bytes';
 import prettyMs from 'pretty-ms';
-
-export { default as widthOf } from 'string-width';
+import stringWidth from 'string-width';
 
 /** Control characters, line separators, bidirectional controls and unpaired surrogates. */
 const UNSAFE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 const LISTED_MAX = 5;
+
+/** Wider than any terminal. Measuring a whole payload would take about 0.4 s for each megabyte. */
+const MEASURED_LENGTH_MAX = 2048;
 
 /** Replaces every character that a terminal would act on with its JSON escape. */
 export function safeText(text: string): string {
@@ -26,9 +28,18 @@ export function safeLines(text: string): string {
   return text.split('\n').map(safeText).join('\n');
 }
 
+/** The number of terminal columns that `text` takes. Of a long one, only the start counts. */
+export function widthOf(text: string): number {
+  return stringWidth(startOf(text));
+}
+
 /** Cuts `text` to `widthMax` columns, marking the cut. */
 export function truncate(text: string, widthMax: number): string {
-  return cliTruncate(text, widthMax);
+  return cliTruncate(startOf(text), widthMax);
+}
+
+function startOf(text: string): string {
+  return text.length > MEASURED_LENGTH_MAX ? `${text.slice(0, MEASURED_LENGTH_MAX)}…` : text;
 }
 
 /** A count with its noun, such as `1 queue` or `1,200 queues`. */
