@@ -69,7 +69,7 @@ interface Options {
   maxConnections: number | null;
   /** Whether pushes have the binary form, which costs less. `auto`: to busy queues, while the broker accepts it. */
   binaryPush: boolean | 'auto';
-  /** With `binaryPush: true`, on Node from 22.15: compresses the messages of pushes and transactions. */
+  /** With `binaryPush: true`, on Node: compresses the messages of pushes and transactions. */
   pushCompression: boolean;
   /** Asks for pop responses in the binary form. `auto`: for busy workers, while it can be read. */
   framedPop: boolean | 'auto';

@@ -59,7 +59,7 @@ const BEARER = {
 /** What any operation that is not public can be refused with. */
 const ACCESS_ERRORS: readonly ErrorCode[] = ['unauthorized', 'forbidden', 'jwks_unavailable'];
 
-/** A malformed tenant header, and a cluster whose version has no tenants yet. */
+/** A malformed tenant header. */
 const TENANT_ERRORS: readonly ErrorCode[] = ['bad_request'];
 
 const TENANT_HEADER: ParameterObject = {

@@ -14,7 +14,6 @@ const KEY_SEGMENT = 4;
 /** The settings of the parser of timer operations. */
 export function timerSettings({ config }: HotEdge): TimerSettings {
   const { headerLimits, timerLimits } = config;
-  // Node has Zstandard from 22.15 on.
   return { headerLimits, timerLimits, unzstd };
 }
 
