@@ -34,7 +34,7 @@ export function onStandby(): BrokerError {
 export function notRaised(version: number): BrokerError {
   return new BrokerError(
     'standby',
-    `this standby's data is at cluster version ${version}, which this release does not serve: upgrade its source, or promote it`,
+    `this standby's data is at cluster version ${version}, which this release does not serve: upgrade its source, or promote it. It copies no upgrade while the source is fenced`,
   );
 }
 
