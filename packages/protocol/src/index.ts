@@ -14,8 +14,7 @@ export {
   writeBlockLinks,
 } from './block/block-links.ts';
 export type { BlockRecord, LinkedBlock, PageLinks } from './block/block-links.ts';
-export { BLOCK_FRAME, BlockReader, payloadOf } from './block/block-reader.ts';
-export type { BlockAddress } from './block/block-reader.ts';
+export { BLOCK_FRAME, BlockReader, payloadOf, type BlockAddress } from './block/block-reader.ts';
 export { blockSize, writeBlock } from './block/block-writer.ts';
 export type { BlockSource, EncodedLinks } from './block/block-writer.ts';
 export {
@@ -26,8 +25,8 @@ export {
   BLOCK_KEY_SIZE,
   BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
+  type PayloadReader,
 } from './block/block.ts';
-export type { PayloadReader } from './block/block.ts';
 export {
   firstLinkOf,
   HEADER_LIMITS_DEFAULT,
@@ -43,8 +42,8 @@ export {
   splitContent,
   storedHeaders,
   withOriginalId,
+  type HeaderLimits,
 } from './block/message-headers.ts';
-export type { HeaderLimits } from './block/message-headers.ts';
 export { encodePlaceholder, isPlaceholder, placeholderSize } from './block/placeholder.ts';
 export {
   isSealed,
@@ -102,8 +101,8 @@ export {
   nextStep,
   payloadBytesOf,
   priorityOf,
+  type OutcomeFor,
 } from './commands/command-traits.ts';
-export type { OutcomeFor } from './commands/command-traits.ts';
 export {
   ACK_LEASE,
   ACK_STATUS,
@@ -113,26 +112,23 @@ export {
   NO_PARTITION,
   PUSH_GROUP,
   PUSH_ITEM,
-} from './commands/commands.ts';
-export type {
-  AckCommand,
-  AckStatus,
-  ConfigureCommand,
-  DeleteQueueCommand,
-  ExtendCommand,
-  PopCommand,
-  PopScope,
-  PrebuiltBody,
-  PushCommand,
-  PushLink,
-  ReleaseCommand,
-  SharedPop,
-  Subscription,
-  TransactionCommand,
+  type AckCommand,
+  type AckStatus,
+  type ConfigureCommand,
+  type DeleteQueueCommand,
+  type ExtendCommand,
+  type PopCommand,
+  type PopScope,
+  type PrebuiltBody,
+  type PushCommand,
+  type PushLink,
+  type ReleaseCommand,
+  type SharedPop,
+  type Subscription,
+  type TransactionCommand,
 } from './commands/commands.ts';
 export type { Id128, PartitionColumn, RequestId } from './commands/ids.ts';
-export { allows, deniedNeed, mayRegister, needsOfPush } from './commands/layers.ts';
-export type { Need } from './commands/layers.ts';
+export { allows, deniedNeed, mayRegister, needsOfPush, type Need } from './commands/layers.ts';
 export { ACK_ERROR, PUSH_STATUS, repeatStatus } from './commands/outcomes.ts';
 export type {
   AckOutcome,
@@ -174,47 +170,42 @@ export {
   SUBSCRIPTION_START,
   SUSPENDED_US,
   ZERO_ID,
-} from './entry/effects.ts';
-export type {
-  AppendEffect,
-  AppendsEffect,
-  Consumption,
-  CursorDeleteEffect,
-  CursorPutEffect,
-  CursorRetries,
-  CursorsCompleteEffect,
-  CursorsLeaseEffect,
-  DeadLetterDeleteEffect,
-  DeadLetterPutEffect,
-  EphemeralQueueEffect,
-  Exit,
-  GenesisEffect,
-  GroupDeleteEffect,
-  GroupModeEffect,
-  GroupPutEffect,
-  HandoutPutEffect,
-  HandoutResetEffect,
-  HandoutSettleEffect,
-  LaneAppendsEffect,
-  LogStartEffect,
-  MaintenanceEffect,
-  PartitionDeleteEffect,
-  PartitionPutEffect,
-  QueueDeleteEffect,
-  QueuePutEffect,
-  ReceiptKeysEffect,
-  SubscriptionStart,
+  type AppendEffect,
+  type AppendsEffect,
+  type Consumption,
+  type CursorDeleteEffect,
+  type CursorPutEffect,
+  type CursorRetries,
+  type CursorsCompleteEffect,
+  type CursorsLeaseEffect,
+  type DeadLetterDeleteEffect,
+  type DeadLetterPutEffect,
+  type EphemeralQueueEffect,
+  type Exit,
+  type GenesisEffect,
+  type GroupDeleteEffect,
+  type GroupModeEffect,
+  type GroupPutEffect,
+  type HandoutPutEffect,
+  type HandoutResetEffect,
+  type HandoutSettleEffect,
+  type LaneAppendsEffect,
+  type LogStartEffect,
+  type MaintenanceEffect,
+  type PartitionDeleteEffect,
+  type PartitionPutEffect,
+  type QueueDeleteEffect,
+  type QueuePutEffect,
+  type ReceiptKeysEffect,
+  type SubscriptionStart,
 } from './entry/effects.ts';
 export { ENTRY_HEAD_SIZE, EntryHeadReader, EntryWriter } from './entry/entry-head.ts';
 export { readTime } from './entry/fields.ts';
 export { readOutcome, writeOutcome } from './entry/outcomes/outcome-codec.ts';
 export { newSettleOutcome } from './entry/outcomes/receipt-outcome.ts';
-export { singleEffects } from './entry/single-effects.ts';
-export type { SingleEffect } from './entry/single-effects.ts';
-export { BrokerError, ERRORS } from './errors.ts';
-export type { ErrorCode } from './errors.ts';
-export { Calendar } from './features/clock/calendar.ts';
-export type { ClockStep } from './features/clock/calendar.ts';
+export { singleEffects, type SingleEffect } from './entry/single-effects.ts';
+export { BrokerError, ERRORS, type ErrorCode } from './errors.ts';
+export { Calendar, type ClockStep } from './features/clock/calendar.ts';
 export { capabilitiesAt } from './features/cluster-version/capabilities.ts';
 export { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from './features/cluster-version/feature.ts';
 export { raisedVersionOf } from './features/cluster-version/raised-version.ts';
@@ -222,23 +213,19 @@ export {
   ephemeralOptionsOf,
   parseEphemeralConfigure,
   parseEphemeralReset,
-} from './features/ephemeral/options.ts';
-export type {
-  EphemeralCeilings,
-  EphemeralOptions,
-  SentEphemeralOptions,
+  type EphemeralCeilings,
+  type EphemeralOptions,
+  type SentEphemeralOptions,
 } from './features/ephemeral/options.ts';
 export {
   EPHEMERAL_ACK,
   parseEphemeralAck,
   parseEphemeralPop,
   parseEphemeralPush,
-} from './features/ephemeral/requests.ts';
-export type {
-  EphemeralAck,
-  EphemeralPop,
-  EphemeralPopRequest,
-  EphemeralPush,
+  type EphemeralAck,
+  type EphemeralPop,
+  type EphemeralPopRequest,
+  type EphemeralPush,
 } from './features/ephemeral/requests.ts';
 export {
   EPHEMERAL_OUTCOMES,
@@ -267,8 +254,7 @@ export type {
   JobsOutcome,
   JobStep,
 } from './features/jobs/feature.ts';
-export { parseJobValue } from './features/jobs/kv-value.ts';
-export type { JobValue } from './features/jobs/kv-value.ts';
+export { parseJobValue, type JobValue } from './features/jobs/kv-value.ts';
 export { isMarked, stepAt } from './features/jobs/marks.ts';
 export { parseReport } from './features/jobs/report.ts';
 export { parseJobs, parseStep } from './features/jobs/request.ts';
@@ -346,15 +332,12 @@ export type {
 } from './features/producers/feature.ts';
 export type { FeatureQuota, Quota, QuotaFeature } from './features/quotas/feature.ts';
 export { REPAIR_ACTIONS } from './features/repair/feature.ts';
-export { Candidate, fieldReader, filterOf } from './features/routing/candidate.ts';
-export type { Filter } from './features/routing/candidate.ts';
-export { ROUTE_LIMITS } from './features/routing/feature.ts';
-export type { LogPosition, RouteRule } from './features/routing/feature.ts';
+export { Candidate, fieldReader, filterOf, type Filter } from './features/routing/candidate.ts';
+export { ROUTE_LIMITS, type LogPosition, type RouteRule } from './features/routing/feature.ts';
 export { FeedWriter } from './features/routing/feed-response.ts';
 export { PayloadFields } from './features/routing/payload-fields.ts';
 export { withMeantNumbers } from './features/routing/stored-numbers.ts';
-export { FEED_WHERE, readWhere, whereText } from './features/routing/where.ts';
-export type { Where } from './features/routing/where.ts';
+export { FEED_WHERE, readWhere, whereText, type Where } from './features/routing/where.ts';
 export { MISSED_POLICIES, scheduleTxn } from './features/schedules/feature.ts';
 export type {
   PutScheduleCommand,
@@ -400,8 +383,7 @@ export {
 export type { TimerLimits, TimersContext, TimerSettings } from './features/timers/request.ts';
 export { renderTimerResult, renderTimerResults } from './features/timers/response.ts';
 export type { TimerResult } from './features/timers/response.ts';
-export { TRACE_RETENTION_SECONDS_DEFAULT } from './features/traces/feature.ts';
-export type { TraceEvent } from './features/traces/feature.ts';
+export { TRACE_RETENTION_SECONDS_DEFAULT, type TraceEvent } from './features/traces/feature.ts';
 export { parseTrace } from './features/traces/request.ts';
 export { InputError } from './input/input-error.ts';
 export { messageWords } from './input/message-words.ts';
@@ -416,8 +398,7 @@ export { FieldNames } from './input/sent-object.ts';
 export { bodyObject, requiredText } from './input/text-field.ts';
 export { readInstant, TIME_WORDS } from './input/time.ts';
 export { readBoolean, readInteger, readName } from './input/values.ts';
-export { Findings, ignoredValue, quoted } from './input/warning.ts';
-export type { Warning, WarningKind } from './input/warning.ts';
+export { Findings, ignoredValue, quoted, type Warning, type WarningKind } from './input/warning.ts';
 export { BACKSLASH, CLOSE_OBJECT, COMMA, OPEN_OBJECT, QUOTE } from './json/characters.ts';
 export { isJsonObject, RawNumber, readDocument, refuseTooManyValues } from './json/document.ts';
 export { DONE, FAILED, JsonScanner } from './json/scanner.ts';
@@ -454,13 +435,12 @@ export {
   openDeadLetter,
   renderDeadLetterRows,
   renderDeadLetters,
+  type DeadLetterRow,
 } from './messaging/dead-letters/list-response.ts';
-export type { DeadLetterRow } from './messaging/dead-letters/list-response.ts';
 export { renderReplay, REPLAY_GONE } from './messaging/dead-letters/replay-response.ts';
 export { FLOW_LIMITS } from './messaging/flow-control/feature.ts';
 export type { GroupLimits, Pause, Rate, ScopedPause } from './messaging/flow-control/feature.ts';
-export { TRIM_ERROR } from './messaging/lanes/feature.ts';
-export type { ConfigureTopicCommand } from './messaging/lanes/feature.ts';
+export { TRIM_ERROR, type ConfigureTopicCommand } from './messaging/lanes/feature.ts';
 export {
   LANE_RUN,
   LANE_SIZE_MAX,
@@ -469,8 +449,8 @@ export {
   writeLaneHeader,
   writeLanePointer,
   writeLaneRun,
+  type LaneHeader,
 } from './messaging/lanes/lane-block.ts';
-export type { LaneHeader } from './messaging/lanes/lane-block.ts';
 export { encodeLanePlaceholder, withLostPointers } from './messaging/lanes/lane-placeholder.ts';
 export {
   isTombstone,
@@ -497,18 +477,16 @@ export {
   POP_OPTION_RULES,
   RECEIPTS_MAX,
   resolvePopOptions,
-} from './messaging/pop-mode/pop-mode.ts';
-export type {
-  ConsumptionMode,
-  PopOptions,
-  ResolvedPopOptions,
+  type ConsumptionMode,
+  type PopOptions,
+  type ResolvedPopOptions,
 } from './messaging/pop-mode/pop-mode.ts';
 export {
   RECEIPT_CODE,
   receiptCodeName,
   receiptCodeText,
+  type ReceiptCode,
 } from './messaging/pop-mode/receipt-codes.ts';
-export type { ReceiptCode } from './messaging/pop-mode/receipt-codes.ts';
 export type {
   InFlightRule,
   ReclaimCommand,
@@ -522,14 +500,12 @@ export {
   endReasonName,
   SETTLED_AS,
   workerText,
-} from './messaging/pop-mode/receipt-outcomes.ts';
-export type {
-  ReclaimOutcome,
-  ReclaimProgress,
-  RenewOutcome,
-  RotateReceiptKeyOutcome,
-  SetModeOutcome,
-  SettleOutcome,
+  type ReclaimOutcome,
+  type ReclaimProgress,
+  type RenewOutcome,
+  type RotateReceiptKeyOutcome,
+  type SetModeOutcome,
+  type SettleOutcome,
 } from './messaging/pop-mode/receipt-outcomes.ts';
 export {
   decodeReceipt,
@@ -540,8 +516,7 @@ export {
 } from './messaging/pop-mode/receipt.ts';
 export type { ReceiptKey, ReceiptSigner } from './messaging/pop-mode/receipt.ts';
 export { renderExtendedReceipt, renderRenew } from './messaging/pop-mode/renew-response.ts';
-export { ackOfItems, settleOfItems } from './messaging/pop-mode/settle-request.ts';
-export type { OpenedItem } from './messaging/pop-mode/settle-request.ts';
+export { ackOfItems, settleOfItems, type OpenedItem } from './messaging/pop-mode/settle-request.ts';
 export {
   ackSummary,
   codeWithoutReceipt,
@@ -563,8 +538,7 @@ export {
   PENDING_OFFSET,
   pendingUntil,
 } from './messaging/push/delays.ts';
-export { withLinkedMessages } from './messaging/push/links.ts';
-export type { LinkedMessage } from './messaging/push/links.ts';
+export { withLinkedMessages, type LinkedMessage } from './messaging/push/links.ts';
 export { prebuildPush, withItemResults } from './messaging/push/prebuilt.ts';
 export { PushColumns } from './messaging/push/push-columns.ts';
 export { PushItems } from './messaging/push/push-items.ts';
@@ -578,8 +552,7 @@ export {
   renderPushCounts,
   renderPushInSteps,
 } from './messaging/push/response.ts';
-export { parseConfigure } from './messaging/queues/configure-request.ts';
-export type { ConfigureContext } from './messaging/queues/configure-request.ts';
+export { parseConfigure, type ConfigureContext } from './messaging/queues/configure-request.ts';
 export { renderConfigure, showQueueOptions } from './messaging/queues/configure-response.ts';
 export type { ShownQueueOptions } from './messaging/queues/configure-response.ts';
 export { renderDeleteQueue } from './messaging/queues/delete-response.ts';
@@ -590,8 +563,7 @@ export {
   describeOption,
   describeOptionPlainly,
 } from './messaging/queues/option-text.ts';
-export { PRESET_NAMES, PRESETS } from './messaging/queues/presets.ts';
-export type { PresetName } from './messaging/queues/presets.ts';
+export { PRESET_NAMES, PRESETS, type PresetName } from './messaging/queues/presets.ts';
 export {
   CONFIGURED_QUEUE_DEFAULTS,
   defaultsOf,
@@ -618,5 +590,4 @@ export { splitTransaction, tokensOf } from './messaging/transaction/transaction-
 export type { SplitTransaction } from './messaging/transaction/transaction-receipts.ts';
 export { renderError } from './responses/error.ts';
 export { fragment, JsonWriter } from './responses/json-writer.ts';
-export { commaSeparated } from './responses/piece.ts';
-export type { Piece } from './responses/piece.ts';
+export { commaSeparated, type Piece } from './responses/piece.ts';

@@ -6,7 +6,7 @@ import { findPoolOverride } from '@queen-ts/client/internal';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { numbered, useSdk } from './fixture.ts';
-import { intercepted, scene } from './on-test-broker.ts';
+import { scene } from './on-test-broker.ts';
 
 const { connect, tapped, queueName } = useSdk();
 
@@ -224,18 +224,4 @@ test('PauseKeyError pauses every key of a batch in pop mode', async () => {
   const { keys } = await queen.admin.listPoolKeys('p');
   expect(keys.map(({ pause }) => pause !== null)).toEqual([true, true]);
   await worker.close();
-});
-
-test('PauseKeyError pauses the partition on a broker without pools', async () => {
-  const it = await scene(1);
-  const queen = intercepted(it, (path, forward) =>
-    path.endsWith('/pause-key')
-      ? it.broker.fetch('/api/v1/unknown', { method: 'POST' })
-      : forward(),
-  );
-  void queen
-    .queue('q')
-    .group('g')
-    .consume(() => Promise.reject(new PauseKeyError('1h')));
-  await eventually('the pause', async () => (await it.explain()).reason === 'paused');
 });

@@ -123,7 +123,7 @@ function showFacts({ facts, clock }: Probe): object {
       internalErrors: null,
     };
   }
-  const { wallMs, clusterClockOffsetMs = null, disk, openFiles, memory, exposure } = facts;
+  const { wallMs, clusterClockOffsetMs, disk, openFiles, memory, exposure } = facts;
   const times = {
     clockSkewMs: clock.skewMs,
     clusterClockOffsetMs,
