@@ -15,8 +15,9 @@ const OF_ONE_CLUSTER =
 /** These consist of such sizes. */
 const OF_SIZES = /^(showQueueSizes|stateBudget) /;
 
+/** The random part of a job's id has one to six digits. */
 const GENERATED_ID =
-  /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|(?<=")(r1\.[\w.-]+|e:[\w:.]+|[\da-z]{25})(?=")/g;
+  /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|(?<=")(r1\.[\w.-]+|e:[\w:.]+|[\da-f]{12}[\da-z]{8,13})(?=")/g;
 
 /** By the name of the request. Reads share their data; each write gets its own, as a tenant of its own. */
 export async function responsesOf(fetchPath, firstTenant: number): Promise<Record<string, string>> {
