@@ -6,7 +6,7 @@ export interface ResponseType {
   readonly schema?: string;
   /** Fields that the type lacks. A released type cannot gain a required field: programs construct its values in tests. */
   readonly omit?: readonly string[];
-  /** Fields that older brokers do not send. */
+  /** Fields that were released as optional. */
   readonly optional?: readonly string[];
   /** Fields that are present with the query parameters that our callers send. */
   readonly required?: readonly string[];

@@ -96,7 +96,7 @@ class Declaration {
       const type = isIn(this.#type.untyped)
         ? 'Record<string, unknown>'
         : this.#nameOrExpand(schema, path);
-      const doc = comment(schema, isIn(this.#type.optional) ? 'Older brokers omit it.' : undefined);
+      const doc = comment(schema);
       return `${doc && '\n'}${doc}${this.#readonly('fields')}${name}${isRequired ? '' : '?'}: ${type};`;
     });
     return `{ ${fields.join(' ')} }`;
@@ -116,9 +116,9 @@ function lookUp(schemas: object, pointer: string): Schema {
 }
 
 /** A nullable schema may have its description on the alternative that is not null. */
-function comment({ description, anyOf = [] }: Schema, remark?: string): string {
+function comment({ description, anyOf = [] }: Schema): string {
   const own = description ?? (anyOf[1]?.type === 'null' ? anyOf[0]?.description : undefined);
-  const text = [own, remark].filter(Boolean).join(' ').replaceAll('*/', '*\\/');
+  const text = (own ?? '').replaceAll('*/', '*\\/');
   if (text === '') return '';
   if (text.length <= COMMENT_COLUMNS) return `/** ${text} */\n`;
   const lines = text.match(new RegExp(`\\S.{0,${COMMENT_COLUMNS}}(?=\\s|$)|\\S+`, 'g')) ?? [];

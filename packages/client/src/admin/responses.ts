@@ -15,10 +15,7 @@ export interface Caller {
   readonly clusterAccess: boolean;
   /** The `exp` claim, in seconds since the epoch. */
   readonly expiresAt: number | null;
-  /**
-   * `QUEEN_MAX_BODY_BYTES`, `QUEEN_MAX_HEADERS` and `QUEEN_MAX_HEADER_BYTES` of this node. Older brokers
-   * omit it.
-   */
+  /** `QUEEN_MAX_BODY_BYTES`, `QUEEN_MAX_HEADERS` and `QUEEN_MAX_HEADER_BYTES` of this node. */
   readonly pushLimits?: {
     readonly bodyBytes: number;
     readonly headers: number;
@@ -36,7 +33,7 @@ export interface ClusterMember {
   readonly http: string;
   /** Log entries by which the member lags behind. */
   readonly lag: number | null;
-  /** Milliseconds since the leader last heard from the member. Older brokers omit it. */
+  /** Milliseconds since the leader last heard from the member. */
   readonly lastAckMs?: number | null;
   readonly live: boolean;
   /** The member’s data directory is not the one that joined the cluster. */
@@ -180,7 +177,7 @@ export interface Explanation {
     toOffset: number;
     expired: boolean;
   } | null;
-  /** Who got the oldest pending message last, until that delivery is settled. Older brokers omit it. */
+  /** Who got the oldest pending message last, until that delivery is settled. */
   holder?: {
     /** The `workerId` of the pop; null without one. */
     worker: string | null;
@@ -613,10 +610,7 @@ export type MemberFacts = {
   /** The progress of the snapshot that the leader is sending to the member. */
   catchUp?: { sentBytes: number; expectedBytes: number };
   link?: LinkStatus;
-  /**
-   * Whether it reports that its data directory is not the one that joined the cluster. Older brokers omit
-   * it.
-   */
+  /** Whether it reports that its data directory is not the one that joined the cluster. */
   identityRefused?: boolean;
   /** Why facts are missing. */
   error: string | null;
@@ -635,10 +629,10 @@ export type MemberFacts = {
   wallClock: string | null;
   /** Its clock minus that of the responding node, within half of `roundTripMs`. */
   clockSkewMs: number | null;
-  /** The cluster’s clock, which stamps messages, minus its wall clock. Older brokers omit it. */
+  /** The cluster’s clock, which stamps messages, minus its wall clock. */
   clusterClockOffsetMs?: number | null;
   roundTripMs: number | null;
-  /** Unexpected exceptions that the node survived. Older brokers omit it. */
+  /** Unexpected exceptions that the node survived. */
   internalErrors?: {
     /** Since the node started. */
     count: number;
@@ -681,7 +675,6 @@ export type MemberFacts = {
 
 /** The members of the cluster. */
 export interface Membership {
-  /** Older brokers omit it. */
   readonly nodeId?: number;
   /**
    * The node whose view this is. With `follower`, no leader could be asked and the members’ state is

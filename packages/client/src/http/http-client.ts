@@ -57,7 +57,7 @@ export interface Request {
   readonly timeoutMsMax?: number;
   /** Lets the broker accept input that strict mode refuses. */
   readonly isLenient?: boolean;
-  /** Asks the broker to accept an ack or renewal after its lease has ended. Older brokers ignore it. */
+  /** Asks the broker to accept an ack or renewal after its lease has ended. */
   readonly acceptsLate?: boolean;
   /** The name of a hold on the log. */
   readonly hold?: string | undefined;

@@ -1,4 +1,4 @@
-// A cheaper form of request that an older broker, a cluster in an upgrade or a proxy may refuse. Nothing is
+// A cheaper form of request that a cluster in an upgrade or a proxy may refuse. Nothing is
 // negotiated, since the next request may reach another node: the caller falls back whenever the form fails.
 
 import type { QueenError } from '../errors.ts';

@@ -1,7 +1,7 @@
 // Lets pushes share requests, of which several may be in flight. A call waits while an earlier one with a
 // partition of the same name is unconfirmed, retries included, so no broker has to put requests in order.
 //
-// A conflict fails all items of a partition in its request, and an older broker refuses the whole request. So calls
+// A conflict fails all items of a partition in its request. So calls
 // with a condition share requests only with each other, and only if they have no partition in common.
 
 import { deliver, isOverBatchLimit } from '../http/batcher.ts';
