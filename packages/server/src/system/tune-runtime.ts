@@ -1,7 +1,6 @@
 // Settings of V8 and Node that save CPU time in a node's own process (ADR 0090). None changes a result.
 
 import { provideAllocator } from '@queen-ts/base';
-import { createHook } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
 
 /** Tunes the process. An embedded broker leaves that to its host. */
@@ -28,23 +27,4 @@ export function shrinkHeapOfNewThreads(): void {
 /** Tunes a thread that serves HTTP. */
 export function tuneHttpThread(): void {
   provideAllocator((size) => Buffer.allocUnsafeSlow(size).buffer);
-  keepTickShape();
-}
-
-/**
- * Keeps one of the objects of `process.nextTick` alive on this thread. When a full collection finds none, V8 drops their
- * hidden classes, and from then on builds each of them in its runtime. Node makes five for a request.
- */
-function keepTickShape(): void {
-  const init = (_id: number, _type: string, _trigger: number, value: object): void => {
-    Object.defineProperty(globalThis, Symbol('tick'), { value });
-    // Its ids may be stored as small integers, and the first one that is a float would replace the hidden class.
-    const fields = { ...value };
-    for (const key of Reflect.ownKeys(value)) Reflect.set(value, key, null);
-    Object.assign(value, fields);
-  };
-  // A hook on promises would make every later `await` slower.
-  const hook = createHook({ init, trackPromises: false }).enable();
-  process.nextTick(() => {});
-  hook.disable();
 }
