@@ -68,7 +68,7 @@ export class ResponseChecker {
       operation?.id ?? `${method} ${matches.length > 0 ? 'of a known path' : 'of no path'}`;
     const expected =
       operation === undefined
-        ? this.#common(response.status, matches)
+        ? this.#common(response.status, matches, sent)
         : operation.responses[response.status];
     const problem =
       expected === undefined ? 'the status is not described' : this.#problem(response, expected);
@@ -81,12 +81,15 @@ export class ResponseChecker {
   }
 
   /** Answers to what is no request of an operation. */
-  #common(status: number, matches: readonly KnownOperation[]): Response | undefined {
+  #common(status: number, matches: readonly KnownOperation[], path: string): Response | undefined {
     const { responses } = DOCUMENT.components;
     if (status === 403) return responses['CrossOrigin'];
     if (status === 405 && matches.length > 0) return responses['MethodNotAllowed'];
     // A path whose segments cannot be decoded may be one of several.
     if (status === 400 && matches.length > 0) return responses['BrokenRequest'];
+    // An encoded dot segment is refused before any route is looked for.
+    if (status === 400 && /\/(%2e|%2e%2e|%2e\.|\.%2e)(\/|$)/i.test(path))
+      return responses['BrokenRequest'];
     if (status === 404 && matches.length === 0) return responses['NoSuchRoute'];
     return undefined;
   }

@@ -46,6 +46,7 @@ test('a page shows each event once, across kills of its node and new tokens, unt
     },
   ];
   const key = await eventually('a key', () => admin.keys.create({ name: 'browsers', grants }));
+  // @boundaries-ignore the test runs the example
   const { serveShop } = await import(new URL('examples/live-order/shop.ts', ROOT).href);
   const sdk = new URL('packages/client/src/index.ts', ROOT).href;
   const shop = await serveShop({ queen: connect(key.secret), brokerUrl, sdk, port, ttlSeconds: 6 });

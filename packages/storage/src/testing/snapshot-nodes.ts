@@ -68,6 +68,8 @@ export async function checkpointAt({ directory }: FoundState, index: number): Pr
   await writer.finish({ index, clusterId: 'c', digest: 'd', membership: Uint8Array.of(7) });
 }
 
+const UNFINISHED = new Set<object>();
+
 /** Sends the newest snapshot from one to the other; `onPiece` is called after each piece. */
 export async function receiveFrom(
   source: FoundState,
@@ -77,6 +79,8 @@ export async function receiveFrom(
   const outgoing = await source.directory.snapshots.open();
   if (outgoing === undefined) throw new Error('there is no checkpoint');
   const incoming = await target.directory.snapshots.receive();
+  // An interruption leaves its files open, as a crash does. Node throws if it collects such a handle.
+  UNFINISHED.add(incoming).add(outgoing);
   let count = 0;
   for (let piece = await outgoing.next(); piece !== undefined; piece = await outgoing.next()) {
     await incoming.accept(piece);
@@ -84,7 +88,9 @@ export async function receiveFrom(
     onPiece(count);
   }
   await outgoing.close();
-  return (await incoming.finish()).position;
+  const { position } = await incoming.finish();
+  for (const it of [incoming, outgoing]) UNFINISHED.delete(it);
+  return position;
 }
 
 /** Throws unless everything before and after the log start is what was appended. */

@@ -18,6 +18,7 @@ export interface ConsolePage {
 
 /** Reads the file that `imports` in the nearest package.json names. Rejects if it was not built. */
 export async function readBuiltPage(): Promise<ConsolePage> {
+  // @boundaries-ignore it is the built page of a dependency, and is only read
   return preparePage(await readFile(createRequire(import.meta.url).resolve('#console'), 'utf8'));
 }
 
