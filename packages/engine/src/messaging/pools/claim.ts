@@ -214,6 +214,7 @@ class PoolPop {
       claiming.scansLeft -= 1;
       return member.offer(ordinal);
     }
+    if (this.#loading.deferBehindHigher(flow)) return;
     const isCold = isColdFor(this.#context.state, member.group, row);
     if (isCold && this.#loading.defer(flow, ordinal)) return;
     member.take(flow, ordinal);

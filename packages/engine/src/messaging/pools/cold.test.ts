@@ -85,3 +85,24 @@ test('a pop whose only flow waits for the disk does not walk the whole queue', (
     .groupByName('g');
   expect(walkFrom).toBeLessThan(20_000);
 });
+
+test.each([
+  ['without a pool', false, ['a/urgent', 'a/recent']],
+  ['in a pool, where other keys go on', true, ['b/recent', 'a/urgent', 'a/recent']],
+])('a higher priority on disk is served before a lower one in memory, %s', (_, hasPool, order) => {
+  const driver = new EngineDriver();
+  driver.checksRows = false;
+  const groups = [{ queue: 'q', group: 'g' }];
+  const definition = { key: '{key}/*', groups, perKey: {}, total: {} };
+  if (hasPool) driver.plan({ kind: 'setPool', pool: 'p', definition });
+  driver.push({ queue: 'q', partition: 'a/urgent', priority: 6 });
+  const { load } = moveToSegments(driver, 48);
+  driver.push({ queue: 'q', partition: 'a/recent', priority: 5 });
+  if (hasPool) driver.push({ queue: 'q', partition: 'b/recent' });
+  const served = [];
+  for (let pops = 0; pops < 4; pops += 1) {
+    served.push(...driver.pop({ queue: 'q', group: 'g', batch: 1, autoAck: true }).partitions);
+    load();
+  }
+  expect(served).toEqual(order);
+});

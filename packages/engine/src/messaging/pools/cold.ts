@@ -33,23 +33,39 @@ export class LoadingFlows {
 
   /** Takes a flow out of the order if its next partition, which is cold, must be read first. Returns whether it did. */
   defer(flow: number, ordinal: number): boolean {
-    const { loads, order } = this.#member;
+    const { loads } = this.#member;
     const prefetch = (): boolean => this.#prefetch(flow, ordinal);
     // Only the first flow counts its waits, so it gets its turn even if the cache is too small.
     const mustWait = this.#isRoundStarted
       ? !prefetch()
       : loads.mustWait(this.#state.payload.stored!, prefetch);
     this.#isRoundStarted = true;
-    if (!mustWait) return false;
-    order.remove(flow, OUTSIDE.LOADING);
-    this.#flows.push(flow);
-    return true;
+    if (mustWait) this.#pass(flow);
+    return mustWait;
+  }
+
+  /** Takes a flow out of the order if a higher priority of its key waits for the disk. Returns whether it did. */
+  deferBehindHigher(flow: number): boolean {
+    if (this.#flows.length === 0) return false;
+    const { flows } = this.#member.pool.keys;
+    const isBehind = this.#flows.some(
+      (it) =>
+        flows.get(it, FLOW.KEY) === flows.get(flow, FLOW.KEY) &&
+        flows.get(it, FLOW.PRIORITY) > flows.get(flow, FLOW.PRIORITY),
+    );
+    if (isBehind) this.#pass(flow);
+    return isBehind;
   }
 
   /** Puts the flows back into the order. Returns whether there were any. */
   resume(): boolean {
     for (const flow of this.#flows) this.#member.resume(flow);
     return this.#flows.length > 0;
+  }
+
+  #pass(flow: number): void {
+    this.#member.order.remove(flow, OUTSIDE.LOADING);
+    this.#flows.push(flow);
   }
 
   #prefetch(flow: number, ordinal: number): boolean {
