@@ -43,6 +43,7 @@ import { TimerBuilder } from './features/timers.ts';
 import { Transaction } from './features/transaction.ts';
 import { api, queryString } from './http/paths.ts';
 import { bound, knownKeys, listOf, nonEmpty, timestamp } from './input/arguments.ts';
+import { refuseIgnored } from './input/ignored-input.ts';
 import { refuseExtra, refusePartOfGroup } from './input/narrowing.ts';
 import type { StandardSchema } from './input/schema.ts';
 import { WEB_PLATFORM } from './platform/platform.ts';
@@ -332,8 +333,8 @@ export class Queen implements AsyncDisposable {
    * After `timeoutMillis` (default: `closeTimeoutMillis`) it aborts what is left, gives its messages back, and rejects with `close_timeout`.
    */
   close(options: { readonly timeoutMillis?: number | undefined } = {}): Promise<void> {
-    const { ignored, settings } = this.#parts.connection;
-    ignored.options('close()', options, ['timeoutMillis']);
+    const { settings } = this.#parts.connection;
+    refuseIgnored('close()', options, ['timeoutMillis']);
     const timeoutMs = bound(
       'timeoutMillis',
       options.timeoutMillis ?? settings.closeTimeoutMillis,

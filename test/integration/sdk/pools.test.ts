@@ -121,19 +121,15 @@ describe('a priority', () => {
     },
   );
 
-  test.each([10, -1, 1.5, 'high', '5'])(
-    'of %j is ignored by push(), and refused elsewhere',
-    async (bad) => {
-      const { queen, queue, errors } = await scene();
-      const priority = bad as number;
-      await queue().push([1, 2].map((data) => ({ data, priority })));
-      expect(errors).toEqual([expect.stringContaining('a whole number from 0 to 9')]);
-      await expect(queue().send(3, { priority })).rejects.toThrow('priority must be');
-      await expect(queue().submit(3, { priority })).rejects.toThrow('priority must be');
-      expect(() => queen.timer('q').priority(priority)).toThrow('priority must be');
-      expect(await queue().batch(5).pop()).toHaveLength(2);
-    },
-  );
+  test.each([10, -1, 1.5, 'high', '5'])('of %j is refused', async (bad) => {
+    const { queen, queue } = await scene();
+    const priority = bad as number;
+    expect(() => queue().push([{ data: 1 }, { data: 2, priority }])).toThrow('priority must be');
+    await expect(queue().send(3, { priority })).rejects.toThrow('priority must be');
+    await expect(queue().submit(3, { priority })).rejects.toThrow('priority must be');
+    expect(() => queen.timer('q').priority(priority)).toThrow('priority must be');
+    expect(await queue().wait(false).pop()).toEqual([]);
+  });
 
   test('in a bare payload is only data', async () => {
     const { queen, queue, errors } = await scene();

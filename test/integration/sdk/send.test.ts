@@ -1,4 +1,4 @@
-// `send()`, and the reports about input that a call ignores.
+// `send()`, and the refusal of input that a call would ignore.
 
 import { Queen } from '@queen-ts/client';
 import { describe, expect, test } from 'vitest';
@@ -142,13 +142,13 @@ describe.each([
   ['"leaseTime"', (queen) => queen.queue('q').create({ leaseTime: 5 })],
   ['"batch"', (queen) => queen.queue('q').wait(false).pop({ batch: 5 })],
   ['"delay"', (queen) => queen.ack([], 'retry', { delay: 5 })],
-])('a call that ignores %s (%#)', (ignored, call) => {
-  test('logs that once, or throws with strictItems', async () => {
-    const { broker, queen, errors } = await scene();
-    await call(queen);
-    await call(queen);
-    expect(errors).toEqual([expect.stringContaining(`ignores ${ignored}:`)]);
-    const strict = broker.connect({ strictItems: true });
-    await expect(async () => call(strict)).rejects.toMatchObject({ code: 'invalid_argument' });
+])('a call that would ignore %s (%#)', (ignored, call) => {
+  test('is refused, and stores nothing', async () => {
+    const { queen } = await scene();
+    await expect(async () => call(queen)).rejects.toMatchObject({
+      code: 'invalid_argument',
+      message: expect.stringContaining(`would ignore ${ignored}:`),
+    });
+    expect(await all(queen)).toEqual([]);
   });
 });

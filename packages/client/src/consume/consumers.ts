@@ -10,6 +10,7 @@ import { isJobMessage, markFinal, runningJobs } from '../features/jobs/own-acks.
 import { clientClosed } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { bound, knownKeys, wholeNumber, durationMs } from '../input/arguments.ts';
+import { refuseIgnored } from '../input/ignored-input.ts';
 import { inMicrotask, SYSTEM_TIMERS } from '../platform/time.ts';
 import { ACK_OPTIONS, ackItem, Acks, groupName } from './acks.ts';
 import { Claims } from './claims.ts';
@@ -137,7 +138,7 @@ export class Consumers {
     status: AckStatus | boolean,
     options: AckOptions,
   ): Promise<AckResult[]> {
-    this.connection.ignored.options('ack()', options, ACK_OPTIONS);
+    refuseIgnored('ack()', options, ACK_OPTIONS);
     if (targets.length === 0) return [];
     const items = targets.map((target) =>
       ackItem(target, target?._status ?? status, {

@@ -3,7 +3,6 @@
 import { fetchTransport } from '../http/fetch-transport.ts';
 import { HttpClient } from '../http/http-client.ts';
 import { OptionalForm } from '../http/optional-form.ts';
-import { IgnoredInput } from '../input/ignored-input.ts';
 import type { Platform } from '../platform/platform.ts';
 import { createLog } from './log.ts';
 import type { Log } from './log.ts';
@@ -18,7 +17,6 @@ export interface Connection {
   /** The cheaper forms that the client uses for as long as they work. */
   readonly forms: Readonly<Record<'leaseAcks' | 'binaryPush' | 'framedPop', OptionalForm>>;
   readonly log: Log;
-  readonly ignored: IgnoredInput;
   /** Undefined without the option `openTelemetry`. */
   readonly telemetry: Telemetry | undefined;
 }
@@ -34,14 +32,12 @@ export function createConnection(settings: Settings, platform: Platform): Connec
     settings.fetch === undefined
       ? platform.createTransport(settings)
       : fetchTransport(settings.fetch, settings);
-  const ignored = new IgnoredInput(log, settings.strictItems);
   return {
     settings,
     // A `fetch` that needs no I/O would never let the event loop turn.
     platform:
       settings.fetch === undefined ? platform : { ...platform, afterContinuations: undefined },
     log,
-    ignored,
     telemetry,
     forms: {
       leaseAcks: new OptionalForm(settings.timers),

@@ -51,8 +51,6 @@ interface Options {
   logger: Logger | null;
   /** True calls the logger with the fields first, as pino expects. */
   structuredLogs: boolean;
-  /** True makes a call throw `invalid_argument` for a key or argument that it would ignore and log. */
-  strictItems: boolean;
   /** Messages in all buffers at which a buffered push waits. */
   bufferMaxMessages: number;
   /** Size of all unconfirmed pushes beyond which a push fails with `backpressure`. */
@@ -113,7 +111,6 @@ export const CLIENT_DEFAULTS = Object.freeze({
   closeTimeoutMillis: 30_000,
   logger: null,
   structuredLogs: false,
-  strictItems: false,
   bufferMaxMessages: 100_000,
   maxPendingBytes: 256 * 1024 * 1024,
   onBufferError: null,

@@ -9,8 +9,7 @@ import type { Request } from '../http/http-client.ts';
 import { api, queryString } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { identifier, knownKeys, listOf, nonEmpty } from '../input/arguments.ts';
-import { otherKeys } from '../input/ignored-input.ts';
-import type { IgnoredInput } from '../input/ignored-input.ts';
+import { otherKeys, refuseIgnored, wouldIgnore } from '../input/ignored-input.ts';
 import { refuseExtra } from '../input/narrowing.ts';
 import { readBufferOptions } from '../produce/buffers.ts';
 import type { BufferOptions, BufferSettings, Dropped } from '../produce/buffers.ts';
@@ -158,12 +157,11 @@ export class Ephemeral {
     messages: unknown,
     options: EphemeralPushOptions = {},
   ): Promise<unknown> {
-    const { ignored } = this.#connection;
     refuseCondition(options, 'an ephemeral push');
-    ignored.options('ephemeral.push()', options, PUSH_OPTIONS, queue);
+    refuseIgnored('ephemeral.push()', options, PUSH_OPTIONS);
     const { buffered, signal } = options;
     const address = addressOf(queue, options.partition);
-    const payloads = listOf(messages).map((message) => payloadOf(message, queue, ignored));
+    const payloads = listOf(messages).map(payloadOf);
     const text = payloads.map((payload) => `{"payload":${encodePayload(payload)}}`).join(',');
     const count = payloads.length;
     if (count === 0) return buffered ? { buffered: true, count } : { pushed: 0 };
@@ -192,7 +190,7 @@ export class Ephemeral {
     queue: string,
     options: EphemeralPopOptions = {},
   ): Promise<{ queue: string; messages: EphemeralMessage<T>[] }> {
-    this.#connection.ignored.options('ephemeral.pop()', options, POP_OPTIONS, queue);
+    refuseIgnored('ephemeral.pop()', options, POP_OPTIONS);
     const { group, batch, wait, signal } = options;
     const { http } = this.#connection;
     const wantedMs = options.timeout ?? options.timeoutMillis ?? 30_000;
@@ -219,12 +217,7 @@ export class Ephemeral {
   ): Promise<{
     results: { id: string; outcome: 'acked' | 'redelivered' | 'stale' | 'unknown' }[];
   }> {
-    this.#connection.ignored.options(
-      'ephemeral.ack()',
-      options,
-      ['group', 'status', 'error'],
-      queue,
-    );
+    refuseIgnored('ephemeral.ack()', options, ['group', 'status', 'error']);
     const acks = listOf(targets).map((target) => {
       const fields = typeof target === 'string' ? { id: target } : target;
       const {
@@ -316,15 +309,14 @@ function bufferKey({ queue, partition = 'Default' }: Address): string {
   return `ephemeral:${JSON.stringify(queue)}:${partition}`;
 }
 
-function payloadOf(message: unknown, queue: string, ignored: IgnoredInput): unknown {
+function payloadOf(message: unknown): unknown {
   if (message === undefined) throw invalidArgument('an ephemeral message cannot be undefined');
   if (typeof message !== 'object' || message === null) return message;
   const key = 'data' in message ? 'data' : 'payload';
   if (!(key in message)) return message;
   refuseCondition(message, 'an ephemeral message');
   const keys = otherKeys(message, [key]);
-  if (keys !== undefined)
-    ignored.report({ name: 'ephemeral.push()', queue, advice: ENVELOPE_ADVICE }, keys);
+  if (keys !== undefined) throw wouldIgnore('ephemeral.push()', keys, ENVELOPE_ADVICE);
   return (message as Body)[key];
 }
 

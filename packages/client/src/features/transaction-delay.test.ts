@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest';
 import { Queen } from '../index.ts';
 
-test('a transaction reports the trace id of a delayed item, which its timer cannot store', async () => {
-  const queen = new Queen({ url: 'http://127.0.0.1:1', strictItems: true });
+test('a transaction refuses the trace id of a delayed item, which its timer cannot store', async () => {
+  const queen = new Queen('http://127.0.0.1:1');
   const push = (item) =>
     queen
       .transaction()
@@ -13,6 +13,6 @@ test('a transaction reports the trace id of a delayed item, which its timer cann
   const traceId = '0198f2c1-9a7b-7d20-8e31-4c5d6e7f8a90';
   push({ traceId });
   push({ delayMs: 5 });
-  expect(() => push({ traceId, delayMs: 5 })).toThrow('push() ignores "traceId"');
+  expect(() => push({ traceId, delayMs: 5 })).toThrow('push() would ignore "traceId"');
   await queen.close();
 });

@@ -12,6 +12,7 @@ import { withTraceContext } from '../core/telemetry.ts';
 import { ConflictError, invalidArgument, QueenError, toQueenError } from '../errors.ts';
 import { api } from '../http/paths.ts';
 import { identifier, knownKeys, listOf, nonEmpty } from '../input/arguments.ts';
+import { refuseIgnored, wouldIgnore } from '../input/ignored-input.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import { mintId } from '../platform/ids.ts';
 import { encodeItem, encodePayload, readItems, validatePayloads } from '../produce/items.ts';
@@ -151,7 +152,7 @@ export class Transaction {
     status: AckStatus | boolean = 'completed',
     options: AckOptions & { readonly consumerGroup?: string | undefined } = {},
   ): this {
-    this.#parts.connection.ignored.options('ack()', options, [...ACK_OPTIONS, 'consumerGroup']);
+    refuseIgnored('ack()', options, [...ACK_OPTIONS, 'consumerGroup']);
     for (const message of listOf(messages)) {
       const item = ackItem(message, status, options);
       const consumerGroup = groupName(
@@ -171,9 +172,8 @@ export class Transaction {
     name: string,
     options: { readonly schema?: StandardSchema<T, unknown> } = {},
   ): TransactionQueue<T> {
-    const { ignored } = this.#parts.connection;
     const queue = nonEmpty('the queue name', name);
-    ignored.options('queue()', options, ['schema'], queue);
+    refuseIgnored('queue()', options, ['schema']);
     const { schema } = options;
     let partition: string | undefined;
     const step: TransactionQueue<T> = {
@@ -183,8 +183,7 @@ export class Transaction {
       },
       send: (payload, sendOptions = {}) =>
         this.#add([readSend(payload, sendOptions, { queue, partition })], schema),
-      push: (...args) =>
-        this.#add(readItems(args, { queue, partition }, { ignored, kind: 'transaction' }), schema),
+      push: (...args) => this.#add(readItems(args, { queue, partition }, 'transaction'), schema),
       submit: (data, { group, ...rest } = {}) => {
         const payload = encodePayload(data);
         const context = this.#parts.connection.telemetry?.activeHeaders();
@@ -280,13 +279,8 @@ export class Transaction {
   /** The pushes of a transaction cannot be delayed, so a delayed item becomes a timer. */
   #add(items: readonly Item[], schema: StandardSchema | undefined): this {
     const delayed = items.filter(({ delay }) => delay !== undefined);
-    const traced = delayed.find(({ traceId }) => traceId);
-    if (traced !== undefined) {
-      const advice = 'a delayed message has no trace id; use a header';
-      this.#parts.connection.ignored.report({ name: 'push()', queue: traced.queue, advice }, [
-        '"traceId"',
-      ]);
-    }
+    if (delayed.some(({ traceId }) => traceId))
+      throw wouldIgnore('push()', ['"traceId"'], 'a delayed message has no trace id; use a header');
     const timers = delayed.map((item) =>
       fillTimer(this.timer(item.queue), item, this.#encode([item], schema)[0]!),
     );

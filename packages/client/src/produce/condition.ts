@@ -14,7 +14,7 @@ export function readCondition(
   return wholeNumber('expectedOffset', expectedOffset, 0);
 }
 
-/** Throws `invalid_argument` if input that is otherwise only reported as ignored has a condition. */
+/** Throws `invalid_argument` for a condition in a place where it has no effect. */
 export function refuseCondition(input: unknown, place: string): void {
   if (((input as PushEnvelope | undefined)?.expectedOffset ?? undefined) === undefined) return;
   const advice = 'pass it to send() of a durable queue, or put it into an item of its push()';

@@ -5,10 +5,9 @@ import { invalidArgument, messageOf, QueenError } from '../errors.ts';
 import { identifier, listOf } from '../input/arguments.ts';
 import { readHeaders } from '../input/headers.ts';
 import type { MessageHeaders } from '../input/headers.ts';
-import { otherKeys } from '../input/ignored-input.ts';
-import type { IgnoredInput } from '../input/ignored-input.ts';
+import { otherKeys, wouldIgnore } from '../input/ignored-input.ts';
 import { JsonText } from '../input/json-text.ts';
-import { isPriority, PRIORITY_RULE, readPriority } from '../input/priority.ts';
+import { readPriority } from '../input/priority.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { SchemaResult, StandardSchema } from '../input/schema.ts';
 import { mintId } from '../platform/ids.ts';
@@ -61,37 +60,28 @@ const SENT_KEYS = {
   },
 };
 
-/** What to do about the keys of an envelope that are ignored. */
+/** What to do about the keys of an envelope that cannot be stored. */
 export const ENVELOPE_ADVICE =
-  'an object with "data" or "payload" is an envelope; use send(payload, options) to store all of it';
+  'an object with "data" or "payload" is an envelope; use send(payload, options) to store all of it, or remove these keys';
 
-/** Reads the arguments of a `push()`, and reports what it ignores. Throws `invalid_argument`. */
+/** Reads the arguments of a `push()`. Throws `invalid_argument`, also for input that would not be stored. */
 export function readItems(
   [input, extra]: readonly unknown[],
   destination: Destination,
-  { ignored, kind }: { readonly ignored: IgnoredInput; readonly kind: keyof typeof SENT_KEYS },
+  kind: keyof typeof SENT_KEYS,
 ): Item[] {
-  const { queue } = destination;
   if (extra !== undefined) {
     refuseCondition(extra, 'the second argument of push()');
     const advice = 'put options into each item, or use send(payload, options)';
-    ignored.report({ name: 'push()', queue, advice }, ['its second argument']);
+    throw wouldIgnore('push()', ['its second argument'], advice);
   }
   return listOf(input).map((it) => {
     const item = readItem(it, destination);
-    const envelope = it as object;
+    const envelope = it as PushEnvelope;
     if (item.payload === envelope) return item;
     const keys = otherKeys(envelope, SENT_KEYS[kind]['data' in envelope ? 'data' : 'payload']);
-    if (keys !== undefined)
-      ignored.report({ name: 'push()', queue, advice: ENVELOPE_ADVICE }, keys);
-    const placed = withPlacement(item, readDelay(envelope), envelope);
-    const { priority } = envelope as PushEnvelope;
-    if (isPriority(priority)) return withPriority(placed, priority);
-    // Releases up to 0.5.0 ignored this key, whatever its value.
-    ignored.report({ name: 'push()', queue, advice: `use ${PRIORITY_RULE}` }, [
-      'an invalid "priority"',
-    ]);
-    return placed;
+    if (keys !== undefined) throw wouldIgnore('push()', keys, ENVELOPE_ADVICE);
+    return withPriority(withPlacement(item, readDelay(it as object), envelope), envelope.priority);
   });
 }
 

@@ -32,6 +32,7 @@ import type { RequestOptions } from '../features/request/requests.ts';
 import { Responder } from '../features/request/responder.ts';
 import { api } from '../http/paths.ts';
 import { nonEmpty } from '../input/arguments.ts';
+import { refuseIgnored } from '../input/ignored-input.ts';
 import { cannotNarrow, refusePartOfQueue } from '../input/narrowing.ts';
 import { readBufferOptions } from '../produce/buffers.ts';
 import type { BufferOptions, BufferSettings } from '../produce/buffers.ts';
@@ -101,7 +102,7 @@ export class QueueBuilder<
   create(
     options: { readonly mode?: 'merge' | 'replace'; readonly force?: boolean } = {},
   ): Operation<ConfiguredQueue> {
-    this.#checkOptions('create()', options, ['mode', 'force']);
+    refuseIgnored('create()', options, ['mode', 'force']);
     const { mode, force } = options;
     const { namespace, task, config, where } = this.settings;
     const body = {
@@ -190,7 +191,7 @@ export class QueueBuilder<
   push(items: PushItem<Input> | readonly PushItem<Input>[]): PushPromise<Input, Pushed>;
   push(...args: unknown[]): PushPromise<Input, Pushed> {
     const target = this.#target;
-    const read = readItems(args, target, { ignored: this.#parts.connection.ignored, kind: 'push' });
+    const read = readItems(args, target, 'push');
     return this.#parts.producer.push(read, target).promise as PushPromise<Input, Pushed>;
   }
 
@@ -218,7 +219,7 @@ export class QueueBuilder<
 
   /** Like {@link pop}, with what else the broker reported. */
   popResult(options: ConsumeOptions = {}): Promise<PopResult<Input>> {
-    this.#checkOptions('pop()', options, ['signal']);
+    refuseIgnored('pop()', options, ['signal']);
     return pop(this.#parts.connection, this.settings, options.signal) as Promise<PopResult<Input>>;
   }
 
@@ -388,10 +389,6 @@ export class QueueBuilder<
   get #target(): Destination & PushSettings {
     const { partition, schema } = this.settings;
     return { queue: this.#queue, partition, schema, buffer: this.#buffer };
-  }
-
-  #checkOptions(name: string, options: object, known: readonly string[]): void {
-    this.#parts.connection.ignored.options(name, options, known, this.settings.queue);
   }
 
   #refuseFilter(call: string): void {
