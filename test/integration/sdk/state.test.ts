@@ -125,6 +125,32 @@ describe.each(['ordered', 'pop'] as const)('a transaction of a group in %s mode'
     expect(await queen.queue('out').batch(9).pop()).toHaveLength(2);
   });
 
+  it.each([
+    ['put', (kv, more) => kv.put('n', 'k', 2, { ...FOREVER, expect: 1e9, ...more })],
+    ['putIfAbsent', (kv, more) => kv.putIfAbsent('n', 'k', 2, { ...FOREVER, ...more })],
+    ['delete', (kv, more) => kv.delete('n', 'k', { expect: 1e9, ...more })],
+    ['check', (kv, more) => kv.check('n', 'k', { expect: 1e9, ...more })],
+    ['incr', (kv, more) => kv.incr('n', 'k', -5, { ...FOREVER, min: 0, ...more })],
+    ['incr', (kv, more) => kv.incr('n', 'text', 1, { ...FOREVER, ...more })],
+  ])('is rolled back when %s loses, unless that is allowed (%#)', async (op, step) => {
+    await queen.kv.put('n', 'k', 1, FOREVER);
+    await queen.kv.put('n', 'text', 'one', FOREVER);
+    const [message] = await pop();
+    const lock = queen.lock('l', { ttlSeconds: 60 });
+    await lock.acquire();
+    const start = () => queen.transaction().guard(lock).ack(message).queue('out').send('payout');
+    const commit = (more) => step(start().kv.get('n', 'other').kv, more).commit();
+    const payouts = () => queen.queue('out').wait(false).pop();
+    await expect(commit({})).rejects.toMatchObject({
+      code: 'kv_precondition',
+      message: expect.stringContaining(`kv.${op}()`),
+    });
+    expect((await commit({ required: true })).success).toBe(false);
+    expect(await payouts()).toEqual([]);
+    expect((await commit({ required: false })).results.at(-1).applied).toBe(false);
+    expect(await payouts()).toHaveLength(1);
+  });
+
   it('moves a position, ends its leases, and forgets it', async () => {
     const [leased] = await pop();
     const lost = queen

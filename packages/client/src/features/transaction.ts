@@ -22,7 +22,7 @@ import { fillTimer, readSend } from '../produce/send.ts';
 import type { Submitted } from './jobs/jobs.ts';
 import { encodeJob } from './jobs/encode.ts';
 import type { SubmitOptions } from './jobs/encode.ts';
-import { encodeOperation, KvOperations } from './kv/operations.ts';
+import { encodeOperation, KvOperations, mayLose } from './kv/operations.ts';
 import type { KvKey } from './kv/operations.ts';
 import { kvSteps } from './kv/steps.ts';
 import type { KvSteps } from './kv/steps.ts';
@@ -54,7 +54,7 @@ export interface TransactionResult {
   readonly jobs?: readonly Submitted[];
 }
 
-/** A transaction that changed nothing, because a guard, a `once()` or a required KV operation lost. */
+/** A transaction that changed nothing, because a guard, a `once()` or a KV operation with `required: true` lost. */
 export interface TransactionPrecondition extends KvPrecondition {
   readonly transactionId: string;
   readonly success: false;
@@ -120,7 +120,7 @@ interface RolledBack {
 
 /** Collects steps. Nothing is sent before {@link Transaction.commit}. */
 export class Transaction {
-  /** KV operations. One that loses its condition rolls the transaction back only with `required: true`. */
+  /** KV operations. One that loses its condition rolls the transaction back, unless it has `required: false`. */
   readonly kv: KvSteps<this>;
   readonly #parts: ClientParts;
   readonly #key = mintId();
@@ -132,6 +132,8 @@ export class Transaction {
   readonly #operations: (() => string)[] = [];
   readonly #riders = new Map<RiderName | 'jobs', string[]>();
   readonly #validations: (() => Promise<void> | undefined)[] = [];
+  /** By their position in `kv`, the operations whose caller has not said what a lost condition means. */
+  readonly #assumed = new Map<number, KvOperation>();
   readonly #guarded: Tenure[] = [];
   /** The guards of a request without a response. Only the same body is recognised as its repeat. */
   #guardsInDoubt: readonly KvOperation[] | undefined;
@@ -143,7 +145,7 @@ export class Transaction {
   constructor(parts: ClientParts) {
     this.#parts = parts;
     const operations = new KvOperations(parts.connection.settings.timers);
-    this.kv = kvSteps(operations, (operation) => this.addRider('kv', operation));
+    this.kv = kvSteps(operations, (operation) => this.#addKv(operation));
   }
 
   /** Settles messages. The transaction commits only if nobody else has been given them since. */
@@ -224,6 +226,13 @@ export class Transaction {
     return this.#addText(rider, encodeOperation(operation));
   }
 
+  #addKv(operation: KvOperation): this {
+    if ('required' in operation || !mayLose(operation)) return this.addRider('kv', operation);
+    this.addRider('kv', { ...operation, required: true });
+    this.#assumed.set(this.#riders.get('kv')!.length - 1, operation);
+    return this;
+  }
+
   #addText(rider: RiderName | 'jobs', text: string): this {
     const texts = this.#riders.get(rider) ?? [];
     texts.push(text);
@@ -232,7 +241,7 @@ export class Transaction {
   }
 
   /**
-   * Sends the transaction. A lost guard or KV condition resolves with `success: false`; every other
+   * Sends the transaction. A lost guard, `once()` or `required: true` resolves with `success: false`; every other
    * rollback rejects, with the broker's reason as `code`; a conflict is a {@link ConflictError}.
    * After an error whose outcome is not known it is safe to call `commit()` again.
    */
@@ -319,6 +328,8 @@ export class Transaction {
           ? { ...body, jobs: body.results.filter((it) => it.type === 'job') }
           : body;
       const position = body.failedIndex - this.#acks.length - this.#pushed.length - this.#linkCount;
+      const assumed = this.#assumed.get(position - guards.length);
+      if (assumed !== undefined) throw lostCondition(assumed, body);
       const tenure = this.#guarded[position];
       const isRenewed = await tenure?.recoverGuard(guards[position]?.['expect'], body.value);
       if (isRenewed !== true || resends === GUARD_RESENDS_MAX) return body;
@@ -356,4 +367,13 @@ export class Transaction {
     const error = body.error.replace(/; the transaction rolled back$/, '');
     throw new QueenError(reason, `the transaction was rolled back: ${error}`, details);
   }
+}
+
+/** A caller that did not expect a lost condition would not look at `success`, and its worker would then ack. */
+function lostCondition({ op, ns, key }: KvOperation, body: TransactionPrecondition): QueenError {
+  const { reason, kvReason } = body;
+  const message =
+    `the transaction was rolled back: kv.${op}() of ${JSON.stringify(key)} in ${JSON.stringify(ns)} lost its condition (${kvReason}). ` +
+    'Read the row and try again, or pass required: false to commit the other steps without it';
+  return new QueenError(reason, message, { status: 200, reason, body });
 }

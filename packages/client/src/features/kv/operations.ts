@@ -105,6 +105,11 @@ export function encodeOperation(operation: object): string {
   }
 }
 
+/** Whether the broker may answer the operation with `applied: false` although its caller wanted an effect. */
+export function mayLose(operation: KvOperation): boolean {
+  return 'expect' in operation || operation.op === 'putIfAbsent' || operation.op === 'incr';
+}
+
 function keyed(op: string, ns: string, key: KvKey): KvOperation {
   return { op, ns: nonEmpty('the namespace', ns), key: identifier('the key', key) };
 }
@@ -113,6 +118,6 @@ function keyed(op: string, ns: string, key: KvKey): KvOperation {
 function conditionOf(options: KvCondition): object {
   return {
     ...('expect' in options && { expect: wholeNumber('expect', options.expect!, 0) }),
-    ...(options.required === true && { required: true }),
+    ...(typeof options.required === 'boolean' && { required: options.required }),
   };
 }

@@ -16,7 +16,10 @@ export interface KvExpiry {
 export interface KvCondition {
   /** The version that the row must have; 0 means that it must be absent. Never null or undefined. */
   readonly expect?: number;
-  /** A lost condition rolls back the whole transaction. */
+  /**
+   * In a transaction, a lost condition rolls everything back and `commit()` rejects. With true it resolves with
+   * `success: false` instead, and with false the other steps commit.
+   */
   readonly required?: boolean | undefined;
 }
 
