@@ -261,17 +261,33 @@ test('state keeps the values that JSON lacks', async () => {
   expect(results).toEqual([['', 0, 5, initial]]);
 });
 
-test('aggregate takes named operators, and reports what it skips or may misread', async () => {
+test('aggregate takes named operators, and reports what it may misread', async () => {
   const { source, collect, push, results, errors } = await setUp();
   const n = (data) => data.n;
   const logger = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const fields = { sum: n, largest: { max: n }, avg: () => 1, mean: { avg: n }, maxAmount: n };
-  await push({ at: 1, n: '10.50' }, { at: 1, n: 2 }, { at: 1, n: 4 }, { at: 5 });
+  await push({ at: 1, n: null }, { at: 1, n: 2 }, { at: 1, n: 4 }, { at: 5 });
   await collect(source.windowTumbling({ seconds: 5, eventTime }).aggregate(fields), { logger });
-  await eventually(() => expect(errors).toMatchObject([{ code: 'invalid_aggregate_value' }]));
+  await eventually(() => expect(results).toHaveLength(1));
+  expect(errors).toEqual([]);
   expect(results).toEqual([['', 0, 5, { sum: 6, largest: 4, avg: 1, mean: 3, maxAmount: 6 }]]);
   expect(logger.error.mock.calls).toMatchObject([[expect.stringContaining('{ max: fn }'), {}]]);
 });
+
+test.each(['10.50', Number.NaN, true, 2n ** 60n])(
+  'a message for which aggregate gets %s is a dead letter, and counts in no field',
+  async (bad) => {
+    const { queen, source, collect, push, results, errors } = await setUp();
+    const fields = { count: () => 1, sum: ({ n }) => (n === 'bad' ? bad : n) };
+    await push({ at: 1, n: 20 }, { at: 1, n: 'bad' }, { at: 2, n: 1 }, { at: 5 });
+    await collect(source.windowTumbling({ seconds: 5, eventTime }).aggregate(fields));
+    await eventually(() => expect(results).toEqual([['', 0, 5, { count: 2, sum: 21 }]]));
+    expect(errors).toMatchObject([{ code: 'invalid_aggregate_value' }]);
+    expect((await queen.queue('in').dlq().get()).messages).toMatchObject([
+      { data: { n: 'bad' }, errorMessage: expect.stringContaining('the field sum') },
+    ]);
+  },
+);
 
 test('a batch that outlasts its lease is committed, beside a partition that ends early', async () => {
   const { queen, clock, push, run, errors } = await setUp();

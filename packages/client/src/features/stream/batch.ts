@@ -22,12 +22,19 @@ export interface Output {
   readonly windows?: { readonly clockMs: number; readonly nextDueMs: number };
 }
 
-/** Runs the first steps. Stops at a message whose event time is unusable, and returns it as `untimed`. */
+/** A message that would fail at every delivery. */
+interface Unusable {
+  readonly message: Message;
+  readonly code: 'invalid_event_time' | 'invalid_aggregate_value';
+  readonly problem: string;
+}
+
+/** Runs the first steps. Stops at a message whose event time or value is unusable. */
 export async function readInputs(
   pipeline: Pipeline,
   messages: readonly Message[],
-): Promise<{ readonly inputs: Input[]; readonly untimed?: Message }> {
-  const { window } = pipeline;
+): Promise<{ readonly inputs: Input[]; readonly unusable?: Unusable }> {
+  const { window, reducer } = pipeline;
   const inputs: Input[] = [];
   for (const message of messages) {
     const { partition, partitionId, data: value } = message;
@@ -36,7 +43,16 @@ export async function readInputs(
     // A message that was filtered out need not have an event time.
     const isTimed = window !== undefined && (items.length > 0 || window.eventTime === undefined);
     const timeMs = isTimed ? timeOf(window, message) : Number.NaN;
-    if (isTimed && Number.isNaN(timeMs)) return { inputs, untimed: message };
+    if (isTimed && Number.isNaN(timeMs)) {
+      const problem = 'eventTime gives no valid time';
+      return { inputs, unusable: { message, code: 'invalid_event_time', problem } };
+    }
+    for (let i = 0; reducer?.read !== undefined && i < items.length; i += 1) {
+      const { value: read, problem } = await reducer.read(items[i]!.value);
+      if (problem !== undefined)
+        return { inputs, unusable: { message, code: 'invalid_aggregate_value', problem } };
+      items[i] = { ...items[i]!, value: read };
+    }
     inputs.push({ message, items, timeMs });
   }
   return { inputs };

@@ -21,7 +21,9 @@ export interface Reducer {
   /** Whether its state may hold copies of values, whose digits must be kept. */
   readonly keepsValues: boolean;
   readonly start: () => unknown;
-  readonly step: (acc: unknown, item: Item, report: Report) => unknown;
+  /** Turns a value into what `step` gets, before any window changes. A `problem` makes its message a dead letter. */
+  readonly read?: (value: unknown) => Promise<{ value?: unknown; problem?: string }>;
+  readonly step: (acc: unknown, item: Item) => unknown;
   readonly finish: (acc: unknown) => unknown;
 }
 

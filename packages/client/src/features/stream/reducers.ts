@@ -49,27 +49,35 @@ export function aggregatingReducer(given: Readonly<Record<string, unknown>>): Re
       Object.fromEntries(
         fields.map(({ name, operator }) => [name, ['count', 'sum'].includes(operator) ? 0 : null]),
       ),
-    async step(acc, { value, message }, report) {
+    async read(value) {
+      const numbers: (number | undefined)[] = [];
       for (const field of fields) {
-        const result = await field.extract(value);
-        const number = typeof result === 'bigint' ? Number(result) : result;
-        if (typeof result === 'bigint' && !Number.isSafeInteger(number)) {
-          const text = `aggregate() rounds integers beyond 2^53 in the field ${field.name}: use reduce()`;
-          report('lossy_value', text);
-        }
-        if (Number.isFinite(number)) add(acc as Totals, field, number as number);
-        else if (field.operator === 'count') add(acc as Totals, field, 1);
-        else if (number !== undefined && number !== null) {
-          const kind =
-            typeof number === 'number' ? String(number) : `a value of type ${typeof number}`;
-          const text = `aggregate() skips ${kind} in the field ${field.name}, for message ${message?.transactionId}: return a number`;
-          report('invalid_aggregate_value', text);
-        }
+        const number = numberOf(field, await field.extract(value));
+        if (typeof number === 'string') return { problem: number };
+        numbers.push(number);
       }
+      return { value: numbers };
+    },
+    step(acc, { value }) {
+      for (const [i, number] of (value as (number | undefined)[]).entries())
+        if (number !== undefined) add(acc as Totals, fields[i]!, number);
       return acc;
     },
     finish: (acc) => Object.fromEntries(fields.map(({ name }) => [name, (acc as Totals)[name]])),
   };
+}
+
+/** What a field adds for a result of its function: a number, nothing, or the text of why that result is unusable. */
+function numberOf({ name, operator }: Field, result: unknown): number | string | undefined {
+  if (typeof result === 'bigint') {
+    if (Number.isSafeInteger(Number(result))) return Number(result);
+    return `the field ${name} of aggregate() would round an integer beyond 2^53 (use reduce())`;
+  }
+  if (Number.isFinite(result)) return result as number;
+  if (operator === 'count') return 1;
+  if (result === undefined || result === null) return undefined;
+  const kind = typeof result === 'number' ? String(result) : `a value of type ${typeof result}`;
+  return `the field ${name} of aggregate() gives ${kind} (return a number or null)`;
 }
 
 function readField(name: string, given: unknown): Field {

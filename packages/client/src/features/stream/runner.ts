@@ -123,14 +123,14 @@ export class Runner {
     const { consumers, pipeline, popSettings, numbers } = this.#parts;
     const messages = batch.map((message) => ({ ...message, queue: popSettings.queue }));
     for (const message of messages) numbers?.restore(message);
-    const { inputs, untimed } = await readInputs(pipeline, messages);
+    const { inputs, unusable } = await readInputs(pipeline, messages);
     const isDone =
-      inputs.length === 0 || (await this.#cycles.process(inputs, untimed === undefined));
-    if (untimed === undefined || !isDone) return;
+      inputs.length === 0 || (await this.#cycles.process(inputs, unusable === undefined));
+    if (unusable === undefined || !isDone) return;
     // It would fail again at every delivery, and hold up its partition.
-    const text = `eventTime gives no valid time for message ${untimed.transactionId}: it becomes a dead letter`;
-    await consumers.ack([untimed], 'dlq', { error: text });
-    throw new QueenError('invalid_event_time', text);
+    const text = `${unusable.problem} for message ${unusable.message.transactionId}: it becomes a dead letter`;
+    await consumers.ack([unusable.message], 'dlq', { error: text });
+    throw new QueenError(unusable.code, text);
   }
 
   async #flushLoop(): Promise<void> {

@@ -224,7 +224,7 @@ export class OpenWindows {
     const { report } = this.#state;
     const before = row === undefined ? this.#reducer.start() : row.acc;
     recall(before, row?.placed);
-    const acc = await this.#reducer.step(before, item, report);
+    const acc = await this.#reducer.step(before, item);
     if (!this.#reducer.keepsValues) return { acc };
     const { digits, placed, hasComputed } = digitsIn(acc, item.message, row?.digits);
     if (hasComputed) report('lossy_value', ROUNDED);
