@@ -57,6 +57,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
       expect([states, most]).toEqual([times(6, () => 'completed'), 1]);
       expect(errors).toEqual([
         expect.stringMatching(/cancelled.*ignores its signal.*slot is free/),
+        ...(timeoutMs ? [expect.stringMatching(/within 3000 ms.*ignores its signal/)] : []),
       ]);
     },
   );

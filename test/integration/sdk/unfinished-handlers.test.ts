@@ -34,30 +34,50 @@ describe.each(['ordered', 'pop', 'priorities'])('%s', (kind) => {
     expect([suspected, await letters()]).toEqual([Array(5).fill(false), []]);
   });
 
-  test('a handler that ignores its timeout keeps its message, but not its slot', async () => {
-    const { newWorker, queue, clock, letters, errors } = await start({
-      retryLimit: 0,
-      leaseTime: 5,
-    });
-    const seen: unknown[] = [];
-    void newWorker()
-      .builder.timeout('1s')
-      .consume(({ data }) => seen.push(data) === 1 && clock.sleep(20_000));
-    await clock.advance(100);
-    await queue().send(1, { partition: 'other' });
-    await clock.advance(19_000);
-    expect([seen, await letters(), await queue().wait(false).pop()]).toEqual([[0, 1], [], []]);
-    expect(errors).toEqual([expect.stringContaining('ignores its signal')]);
-    await clock.advance(2000);
-    expect(await letters()).toMatchObject([{ errorMessage: expect.stringContaining('1000 ms') }]);
-  });
+  test.each(['returns', 'throws', 'hangs'])(
+    'a handler that ignores its timeout and later %s fails, and its partition goes on',
+    async (end) => {
+      const { newWorker, queue, clock, letters, errors } = await start({ retryLimit: 0 });
+      const seen: unknown[] = [];
+      const { client, builder } = newWorker();
+      void builder.timeout('1s').consume(async ({ data }) => {
+        if (seen.push(data) > 1) return;
+        await (end === 'hangs' ? new Promise(() => {}) : clock.sleep(20_000));
+        if (end === 'throws') throw new Error('late');
+      });
+      await clock.advance(100);
+      await queue().send(1);
+      await clock.advance(1700);
+      expect([seen, await letters()]).toEqual([[0], []]);
+      await clock.advance(1500);
+      const failed = [{ errorMessage: expect.stringContaining('1000 ms') }];
+      expect([seen, await letters()]).toMatchObject([[0, 1], failed]);
+      await clock.advance(20_000);
+      expect([seen, await letters()]).toMatchObject([[0, 1], failed]);
+      expect(errors).toEqual([
+        expect.stringContaining('ignores its signal'),
+        expect.stringContaining('a handler failed'),
+      ]);
+      await client.close({ timeoutMillis: 5000 });
+    },
+  );
+});
 
-  test('one that never ends fails when its client closes', async () => {
-    const { newWorker, clock, letters } = await start({ retryLimit: 0 });
-    const { client, builder } = newWorker();
-    void builder.timeout('1s').consume(() => new Promise(() => {}));
-    await clock.advance(3000);
-    await expect(client.close()).rejects.toMatchObject(TIMED_OUT);
-    expect(await letters()).toMatchObject([{ errorMessage: expect.stringContaining('1000 ms') }]);
+test('a job whose handler blocks beyond its timeout fails, and its result is dropped', async () => {
+  const parts = await scene(0, { retryLimit: 0 });
+  let blockedMs = 0;
+  const timers = { now: () => parts.clock.now() + blockedMs, schedule: () => () => {} };
+  const client = intercepted(parts, (_, forward) => forward(), { timers });
+  const job = await parts.queue().submit(1);
+  await client
+    .queue('q')
+    .group('g')
+    .each()
+    .limit(1)
+    .timeout('100ms')
+    .consume(() => (blockedMs += 300));
+  expect(await job.status()).toMatchObject({
+    state: 'failed',
+    error: expect.stringContaining('within 100 ms'),
   });
 });

@@ -53,7 +53,7 @@ export class Claim {
   sentCount = 0;
   confirmedCount = 0;
   loss: QueenError | undefined;
-  /** Set while a handler that has outlasted its timeout or its cancellation still runs. */
+  /** Set while a handler that has outlasted its job's cancellation still runs. */
   overrun: QueenError | undefined;
   /** The message of the submitted job whose handler runs now. */
   runningJob: Message | undefined;

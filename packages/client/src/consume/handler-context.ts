@@ -5,6 +5,9 @@ import type { Timers } from '../platform/time.ts';
 import { NonRetryableError } from './failure.ts';
 import type { JobContext } from './handler.ts';
 
+/** A handler that still runs this long after its timeout or cancellation counts as ignoring its signal. */
+export const UNWIND_MS = 1000;
+
 const NONE: readonly never[] = Object.freeze([]);
 
 function ignore(): void {}
@@ -38,11 +41,6 @@ export class Context implements JobContext {
     this.#owner = owner;
   }
 
-  /** A context with the same owner and a signal of its own. */
-  static within(outer: Context): Context {
-    return new Context(outer.#owner);
-  }
-
   /** Aborts the signal. A handler that ignores it loses its slot. Returns what to call when the handler ends. */
   static interrupt(context: Context, reason: QueenError): () => void {
     const end = context.#owner?.expectEnd(reason) ?? ignore;
@@ -63,29 +61,44 @@ interface Timeout {
   readonly context: Context;
   readonly timers: Timers;
   readonly timeoutMs: number;
+  /** The handler has ignored its signal, and nobody waits for it any more. */
+  readonly onAbandoned: (reason: QueenError) => void;
 }
 
 /**
- * Settles like `call`, or aborts the signal and rejects with `handler_timeout`. It always waits for the handler,
- * which cannot be stopped and must not run beside the next delivery.
+ * Settles like `call`, or aborts the signal and rejects with `handler_timeout`. A handler cannot be stopped, so it gets
+ * {@link UNWIND_MS} to end before the next delivery may run beside it.
  */
 export async function withTimeout(
   call: () => unknown,
-  { context, timers, timeoutMs }: Timeout,
+  { context, timers, timeoutMs, onAbandoned }: Timeout,
 ): Promise<unknown> {
+  const startMs = timers.now();
+  const abandoned = Promise.withResolvers<void>();
   let timeout: QueenError | undefined;
-  let cleanUp = timers.schedule(timeoutMs, () => {
-    const message = `the handler did not finish within ${timeoutMs} ms`;
-    const error = (timeout = new QueenError('handler_timeout', message));
-    cleanUp = Context.interrupt(context, error);
+  const expire = (): QueenError => {
+    timeout = new QueenError(
+      'handler_timeout',
+      `the handler did not finish within ${timeoutMs} ms`,
+    );
+    context.abort(timeout);
+    return timeout;
+  };
+  let cancel = timers.schedule(timeoutMs, () => {
+    const reason = expire();
+    cancel = timers.schedule(UNWIND_MS, () => {
+      onAbandoned(reason);
+      abandoned.resolve();
+    });
   });
   try {
-    const result = await call();
-    if (timeout === undefined) return result;
+    const result = await Promise.race([call(), abandoned.promise]);
+    // No timer fires while a handler blocks the event loop.
+    if (timeout === undefined && timers.now() - startMs <= timeoutMs) return result;
   } catch (error) {
     if (timeout === undefined) throw error;
   } finally {
-    cleanUp();
+    cancel();
   }
-  throw timeout;
+  throw timeout ?? expire();
 }

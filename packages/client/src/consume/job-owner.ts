@@ -54,7 +54,7 @@ export abstract class JobOwner implements JobHost {
   protected readonly persistence: Persistence;
   /** False in pop mode, and before the first delivery. */
   protected isOrdered = false;
-  /** Jobs whose handlers run on after their timeout or cancellation. They take no slot. */
+  /** Jobs whose handlers run on after their cancellation. They take no slot. */
   protected overrunCount = 0;
   readonly #trace: ConsumedMessage['trace'];
   #renewals: Renewals | undefined;

@@ -11,7 +11,7 @@ import type { StandardSchema } from '../input/schema.ts';
 import type { Claim, ClaimHolder, Claims } from './claims.ts';
 import { ackOf, describeError, GIVE_BACK, isShortened, stackOf } from './failure.ts';
 import type { GroupPauses } from './group-pauses.ts';
-import { Context, withTimeout } from './handler-context.ts';
+import { Context, UNWIND_MS, withTimeout } from './handler-context.ts';
 import type { ContextOwner } from './handler-context.ts';
 import type { Handler } from './handler.ts';
 import { BROKER_DECIDES } from './last-try.ts';
@@ -24,9 +24,6 @@ import { BROKER_BATCH } from './pop.ts';
 /** Handlers that never wait for I/O may keep the event loop this long before acks and renewals get it. */
 const TIME_SLICE_MS = 50;
 
-/** A handler that still runs this long after its timeout or cancellation counts as ignoring its signal. */
-const UNWIND_MS = 1000;
-
 const COMPLETED: Verdict = { status: 'completed' };
 
 /** What a job needs of its worker. */
@@ -38,7 +35,7 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly pauses: GroupPauses;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
-  /** Adds or removes a handler that runs on after its timeout or cancellation. */
+  /** Adds or removes a handler that runs on after its cancellation. */
   countOverrun(change: 1 | -1): void;
   /** The job has ended and every ack of it has its result. */
   onConfirmed(job: Job): void;
@@ -66,8 +63,6 @@ export class Job implements ClaimHolder, ContextOwner {
   readonly prefetchedAtMs: number | undefined;
   /** Messages that were handed to the handler or found invalid. */
   startedCount = 0;
-  /** Whether its handler runs on after its job was cancelled. */
-  runsCancelled = false;
   readonly #host: JobHost;
   readonly #pauseEpoch: number;
   readonly #times: Times;
@@ -320,23 +315,28 @@ export class Job implements ClaimHolder, ContextOwner {
       own ?? (timeoutMs === undefined ? this.#context : (this.#context = new Context(this)));
     const plain = (): unknown => handler(input as never, context);
     const { timers } = connection.settings;
+    const onAbandoned = (reason: QueenError): void =>
+      this.#logIgnored(reason, 'its message fails, and the next delivery may run beside it');
     const call =
-      timeoutMs === undefined ? plain : () => withTimeout(plain, { context, timers, timeoutMs });
+      timeoutMs === undefined
+        ? plain
+        : () => withTimeout(plain, { context, timers, timeoutMs, onAbandoned });
     return telemetry === undefined
       ? call()
       : telemetry.process({ queue, messages: [input].flat(), handling: context }, call);
   }
 
-  /** A handler that ignores its signal keeps its lease, but not its slot. */
-  expectEnd(reason: QueenError): () => void {
+  #logIgnored(reason: QueenError, consequence: string): void {
     const { connection, settings } = this.#host;
-    let end = connection.settings.timers.schedule(UNWIND_MS, () => {
-      const first = this.claims[0]!;
-      this.runsCancelled ||= reason.code === 'job_cancelled';
-      if (first.overrun !== undefined) return;
-      const { partition, transactionId } = this.#running!;
-      const text = `${reason.message}, and the handler ignores its signal: its slot is free, and its message stays leased until it ends`;
-      connection.log('error', text, { queue: settings.queue, partition, transactionId });
+    const { partition, transactionId } = this.#running!;
+    const text = `${reason.message}, and the handler ignores its signal: ${consequence}`;
+    connection.log('error', text, { queue: settings.queue, partition, transactionId });
+  }
+
+  /** A handler that ignores its job's cancellation keeps its lease, but not its slot. */
+  expectEnd(reason: QueenError): () => void {
+    let end = this.#host.connection.settings.timers.schedule(UNWIND_MS, () => {
+      this.#logIgnored(reason, 'its slot is free, and its message stays leased until it ends');
       for (const claim of this.claims) claim.overrun = reason;
       this.#host.countOverrun(1);
       end = () => {
@@ -344,10 +344,7 @@ export class Job implements ClaimHolder, ContextOwner {
         this.#host.countOverrun(-1);
       };
     });
-    return () => {
-      this.runsCancelled = false;
-      end();
-    };
+    return () => end();
   }
 
   /** Whether the messages of a batch that failed are now tried one by one. */

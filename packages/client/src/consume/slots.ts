@@ -71,7 +71,7 @@ export class Slots {
       const partition = job.exclusivePartition;
       const earlier = partition === undefined ? undefined : this.#busyPartitions.get(partition);
       // The broker has given the partition away, and the handler of a cancelled job may never return.
-      if (earlier === undefined || earlier.runsCancelled) return job;
+      if (earlier === undefined || earlier.claims[0]!.overrun !== undefined) return job;
       this.#blocked.push(job);
     }
     return undefined;

@@ -29,7 +29,7 @@ export class SuspectWindow {
   hasRoom(nowMs: number, isAlone: boolean): boolean {
     for (const job of this.#running) {
       const { isEnded, overrun } = job.claims[0]!;
-      // A handler that ignores its timeout may never end.
+      // A handler that ignores its cancellation may never end.
       if (!isEnded && overrun === undefined) continue;
       this.#running.delete(job);
       this.#size += GROWTH * job.startedCount;
