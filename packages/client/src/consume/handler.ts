@@ -41,7 +41,7 @@ export interface JobContext extends HandlerContext {
 /** Handles a message, or a list of them. Returning completes them; throwing fails them. */
 export type Handler<Input> = (input: Input, context: HandlerContext) => unknown;
 
-/** A {@link Handler} that may report progress. After `each()`, what it returns for a job is the job's result. */
+/** A {@link Handler} that may report progress. What it returns for a job is the job's result; for a list of jobs, a list of their results. */
 export type JobHandler<Input> = (input: Input, context: JobContext) => unknown;
 
 /** What a handler gets: a list, or after `each()` one message. */

@@ -5,6 +5,8 @@ import { isError, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { Attempt, CANCELLED, SUSPENDED } from '../features/jobs/attempt.ts';
 import type { AttemptHost, Cancellations } from '../features/jobs/attempt.ts';
+import { isJob, takeResults, UnmatchedResults } from '../features/jobs/batch-results.ts';
+import type { ResultSpan } from '../features/jobs/batch-results.ts';
 import { namedJobOf } from '../features/jobs/own-acks.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { StandardSchema } from '../input/schema.ts';
@@ -157,7 +159,7 @@ export class Job implements ClaimHolder, ContextOwner {
       const doubt = claim.confirm?.();
       if (doubt !== undefined) await doubt;
       if (!this.#mayHandle(claim) || this.#isTurnOver(claim, from)) return this.#leave(claim);
-      let to = each || from < aloneTo ? from + 1 : Math.min(from + batch, messages.length);
+      let to = each || from < aloneTo ? from + 1 : batchEnd(messages, from, batch);
       for (; schema !== undefined && parsedCount < to; parsedCount += 1) {
         const error = await parsePayload(schema, messages[parsedCount]!);
         if (error === undefined) continue;
@@ -195,6 +197,15 @@ export class Job implements ClaimHolder, ContextOwner {
       if (error === undefined) spans.push(span);
       else this.#refuse(span, error);
     }
+    const jobs = spans.length > 1 ? spans.filter(isJobSpan) : spans;
+    if (jobs.length === 0 || jobs.length === spans.length) return this.#handleShared(spans);
+    await this.#handleShared(spans.filter((span) => !isJobSpan(span)));
+    const held: Span[] = [];
+    for (const span of jobs) if (await this.#mayStart(span.claim)) held.push(span);
+    return this.#handleShared(held);
+  }
+
+  async #handleShared(spans: readonly Span[]): Promise<void> {
     this.startedCount += spans.length;
     const failure = spans.length === 0 ? undefined : await this.#handle(spans);
     if (failure === undefined) return;
@@ -253,6 +264,7 @@ export class Job implements ClaimHolder, ContextOwner {
         ? undefined
         : new Attempt(this.#host, jobId, spans[0]!, (this.#context = new Context(this)));
     let failure: Failure | undefined;
+    let acks: readonly ResultSpan[] = spans;
     try {
       const result = await (attempt === undefined
         ? this.#callHandler(input)
@@ -263,6 +275,8 @@ export class Job implements ClaimHolder, ContextOwner {
         this.#skip(spans[0]!);
         return undefined;
       }
+      if (!each && result !== undefined && isJobSpan(spans[0]!))
+        acks = await takeResults(this.#host, spans, result);
       if (onSuccess !== undefined) await onSuccess(input as never, result);
     } catch (error) {
       failure = { error };
@@ -270,11 +284,11 @@ export class Job implements ClaimHolder, ContextOwner {
       await this.#host.pauses.after(error, [input].flat());
       if (error !== GIVE_BACK) await this.#reportFailure(input, error);
     }
-    const jobMembers = attempt?.jobMembers;
-    const verdict = jobMembers === undefined ? COMPLETED : { status: COMPLETED.status, jobMembers };
     const hasCallback = onError !== undefined || (onSuccess !== undefined && failure === undefined);
-    for (const span of spans) {
-      const { claim } = span;
+    for (const span of acks) {
+      const { claim, jobMembers = attempt?.jobMembers } = span;
+      const verdict =
+        jobMembers === undefined ? COMPLETED : { status: COMPLETED.status, jobMembers };
       if (claim.settling !== undefined) await claim.settling;
       for (let i = span.from; i < Math.min(span.to, claim.completedCount); i += 1) {
         this.#host.listeners.emit('completed', claim.messages[i]!);
@@ -351,7 +365,7 @@ export class Job implements ClaimHolder, ContextOwner {
   async #lastTryAfter(spans: readonly Span[], { error }: Failure): Promise<LastTry | undefined> {
     const { status } = ackOf(error);
     const isOurs = this.#host.settings.onError === undefined && spans.some((it) => it.claim.isHeld);
-    if (!isOurs || status === 'retry') return undefined;
+    if (!isOurs || status === 'retry' || error instanceof UnmatchedResults) return undefined;
     if (status === 'dlq') return BROKER_DECIDES;
     return this.#host.lastTries.after(spans.flatMap(messagesOf));
   }
@@ -424,6 +438,18 @@ export class Job implements ClaimHolder, ContextOwner {
     claim.markSettled(to - 1, verdict.status);
     messageAcks.send(open, verdict);
   }
+}
+
+/** Where the batch that begins at `from` ends. Jobs and plain messages are apart, since a wrong result fails only jobs. */
+function batchEnd(messages: readonly Message[], from: number, sizeMax: number): number {
+  const end = Math.min(from + sizeMax, messages.length);
+  let to = from + 1;
+  while (to < end && isJob(messages[to]!) === isJob(messages[from]!)) to += 1;
+  return to;
+}
+
+function isJobSpan({ claim, from }: Span): boolean {
+  return isJob(claim.messages[from]!);
 }
 
 function messagesOf({ claim, from, to }: Span): Message[] {

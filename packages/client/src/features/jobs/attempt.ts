@@ -73,7 +73,7 @@ export interface Cancellations {
 
 /** One call of the handler for a message that names a job. */
 export class Attempt {
-  /** The members that the automatic ack must carry, once {@link run} has resolved. */
+  /** The members that the automatic ack must carry, once {@link run} or {@link complete} has resolved. */
   jobMembers: string | undefined;
   readonly #host: AttemptHost;
   readonly #id: string;
@@ -141,7 +141,7 @@ export class Attempt {
     }
     if (this.#isCancelled) return CANCELLED;
     if (this.#stepEnd !== undefined) return this.#endStep(result);
-    await this.#complete(result);
+    await this.complete(result);
     return this.#isCancelled ? CANCELLED : result;
   }
 
@@ -292,7 +292,7 @@ export class Attempt {
   }
 
   /** Leaves the result to the automatic ack, unless the application does the acks or has done this one. */
-  async #complete(result: unknown): Promise<void> {
+  async complete(result: unknown): Promise<void> {
     const claim = this.#claim;
     if (claim.settling !== undefined) await claim.settling;
     const isAcked = this.#isAcked;
