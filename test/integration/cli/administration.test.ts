@@ -19,10 +19,12 @@ async function withDeadLetters() {
 
 test('queue configure merges, and describe and list show the result', async () => {
   const { run, json } = await startCli();
-  expect((await run('queue configure q')).out).toBe('Created queue q.\n');
+  expect((await run('queue configure q')).out).toMatch(
+    /^Created queue q \(retryLimit: 3 -> 160, .*maxExpiries: 0 -> 20\)\.\n$/,
+  );
   await run('queue configure q leaseTime=60 backoffMs=1,2 --namespace shop');
   expect((await run('queue configure q retryLimit=5 leaseTime=null')).out).toContain(
-    '(leaseTime: 60 -> 300, retryLimit: 3 -> 5)',
+    '(leaseTime: 60 -> 300, retryLimit: 160 -> 5)',
   );
   await run('push q', { input: '1\n2\n' });
   await run('pop q -g g');
@@ -247,10 +249,14 @@ test('configure and apply name an option that has no effect', async () => {
   expect((await run('queue configure q leaseTime=5')).error).toBe('');
   expect((await run('queue configure q retentionEnabled=true')).error).toBe('');
   expect((await run('queue configure q retentionEnabled=false')).error).toBe(remark);
-  const input = 'name: q\noptions: { deadLetterQueue: false, ttl: 5 }';
+  const input = 'name: q\noptions: { deadLetterQueue: false }';
   expect((await run('apply -f - --dry-run', { input })).error).toMatch(
-    /without dlqAfterMaxRetries=false.*\n.*ttl is stored, but has no effect/,
+    /without dlqAfterMaxRetries=false/,
   );
+  expect(await run('apply -f -', { input: 'name: q\noptions: { ttl: 5 }' })).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('ttl has no effect: remove it'),
+  });
 });
 
 test.each([

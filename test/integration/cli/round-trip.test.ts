@@ -141,6 +141,9 @@ const SETTINGS = fc.record({
   }),
 });
 const NAMES = ['a', 'NULL', '08', 'b.c', 'false', '1e3'];
+/** They are stored, but no file carries them. */
+const WITHOUT_EFFECT = ['priority', 'retryDelay', 'ttl', 'maxSize', 'maxQueueSize'];
+
 const ENV = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
 
 async function send({ broker }: Cli, method: string, path: string, body?: object) {
@@ -180,7 +183,7 @@ async function configure(cli: Cli, seed: number): Promise<void> {
 async function settingsOf(cli: Cli): Promise<Record<string, unknown>> {
   const all = {};
   const add = (prefix: string, names: object, from = {}) => {
-    for (const name of Object.keys(names).filter((it) => it !== 'maxQueueSize'))
+    for (const name of Object.keys(names).filter((it) => !WITHOUT_EFFECT.includes(it)))
       all[prefix + name.replace('everyMs', 'every')] = from[name];
   };
   for (const name of NAMES) {
@@ -306,7 +309,7 @@ test('an apply that stops before the policy is stored leaves retention off', asy
 
 test.each([
   'options: { leaseTime: 0 }',
-  'options: { priority: -1 }',
+  'options: { priority: 0, ttl: 0 }',
   'options: { kafkaPartitions: 1 }, kafkaConfigs: { cleanup.policy: "compact, delete" }',
 ])('%s is no drift once it is applied', async (fields) => {
   const cli = await startCli();

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { scene } from './on-test-broker.ts';
 
 const HOUR_MS = 3_600_000;
+const FOUR_TRIES = { retryLimit: 3 };
 const upTo = (count) => [...Array(count).keys()];
 
 /** Runs a batch handler that throws `errorFor(n)`, until nothing is pending. Returns its calls. */
@@ -67,7 +68,7 @@ test('timeout() aborts a handler that waits for its signal; until then explain s
 
 describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
   const inMode = async (count, config = {}) => {
-    const it = await scene(count, config);
+    const it = await scene(count, { ...FOUR_TRIES, ...config });
     await it.queue().setMode(mode, mode === 'pop' ? { retryLimit: 3, backoffMs: [0] } : {});
     return it;
   };
@@ -120,17 +121,21 @@ describe('the last try of a batch', () => {
   });
 
   test('does not come early after deliveries that were no failures', async () => {
-    const it = await scene(20);
+    const it = await scene(20, FOUR_TRIES);
     for (let i = 0; i < 5; i += 1) await it.queen.ack(await it.queue().pop(), 'retry');
     const calls = await runBatches(it, failsAtSeven);
     expect(calls.findIndex((call) => call.length === 1)).toBe(4);
   });
 
   test('finds the message also for a pop by label, and drops it where dead letters are off @slow', async () => {
-    const labelled = await scene(20, { namespace: 'n' });
+    const labelled = await scene(20, { ...FOUR_TRIES, namespace: 'n' });
     await runBatches(labelled, failsAtSeven, labelled.queen.queue().namespace('n').group('g'));
     expect(await labelled.letters()).toMatchObject([{ data: 7 }]);
-    const dropping = await scene(20, { deadLetterQueue: false, dlqAfterMaxRetries: false });
+    const dropping = await scene(20, {
+      ...FOUR_TRIES,
+      deadLetterQueue: false,
+      dlqAfterMaxRetries: false,
+    });
     const calls = await runBatches(dropping, failsAtSeven);
     expect(calls.filter((call) => !call.includes(7)).flat()).toEqual(
       upTo(20).filter((n) => n !== 7),
@@ -139,7 +144,7 @@ describe('the last try of a batch', () => {
   });
 
   test('keeps the dead letter when the handler acks in a transaction', async () => {
-    const { queen, queue, clock, letters } = await scene(5);
+    const { queen, queue, clock, letters } = await scene(5, FOUR_TRIES);
     const worker = queue().consume((messages) => {
       if (messages.some(({ data }) => data === 1)) throw new Error('bad');
       return queen.transaction().ack(messages).commit();

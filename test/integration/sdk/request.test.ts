@@ -188,6 +188,9 @@ test('a reply that the broker refuses becomes an error for the caller', async ()
 
 test('a message that is no request fails as in any worker', async () => {
   const { clock, queue, letters } = await start();
+  await queue()
+    .config({ retryLimit: 3, backoffMs: [0] })
+    .create();
   await queue().send(1);
   void queue().respond(() => Promise.reject(new Error('bad')));
   await clock.advance(1000);

@@ -68,16 +68,21 @@ test('create() changes only the options that were named', async () => {
   expect(await failed).toMatchObject({ success: false });
 });
 
-test('create() stores options without effect, warns of them, and still refuses a typo', async () => {
-  const warnings = [];
-  const logger = { info() {}, error() {}, warn: (message) => warnings.push(message) };
-  const queue = () => connect({ logger }).queue(queueName());
-  const { options } = await queue().config({ leaseTime: 7, priority: 5, retryDelay: 9 }).create();
-  expect(options).toMatchObject({ leaseTime: 7, priority: 5, retryDelay: 9 });
-  expect(warnings).toEqual([expect.stringContaining('no effect: priority, retryDelay')]);
-  const typo = queue().config({ priority: 5, lease_time: 7 }).create();
-  await expect(typo).rejects.toMatchObject({ status: 400 });
-});
+test.each(['priority', 'retryDelay', 'ttl', 'maxSize', 'lease_time'])(
+  'create() refuses a value for %s, and creates nothing',
+  async (option) => {
+    const [queen, name] = [connect(), queueName()];
+    const created = queen
+      .queue(name)
+      .config({ leaseTime: 7, [option]: 5 })
+      .create();
+    await expect(created).rejects.toMatchObject({
+      status: 400,
+      message: expect.stringContaining(option),
+    });
+    await expect(queen.admin.getQueue(name)).rejects.toMatchObject({ status: 404 });
+  },
+);
 
 test('a failed read is an error, not an empty result', async () => {
   const queue = tapped(() => refusal(401, 'unauthorized')).queen.queue('q');

@@ -298,3 +298,13 @@ test('a batch that outlasts its lease is committed, beside a partition that ends
   await clock.advance(10_000);
   expect([slow.mock.calls.length, running.metrics().messagesTotal, errors]).toEqual([31, 31, []]);
 });
+
+test('the waits of a gate are no crashes', async () => {
+  const { queen, source, clock, push, run } = await setUp();
+  await queen.queue('in').config({ maxExpiries: 2 }).create();
+  await push(1);
+  let [asked, passed] = [0, 0];
+  await run(source.gate(() => (asked += 1) > 6).foreach(() => (passed += 1)));
+  await clock.advance(100_000);
+  expect([passed, (await queen.queue('in').dlq().get()).messages]).toEqual([1, []]);
+});

@@ -10,18 +10,13 @@ import {
   QUEUE_OPTION_LIST,
 } from '@queen-ts/protocol';
 
-const UNUSED = QUEUE_OPTION_LIST.filter(({ section }) => section === 'unused');
-
 /** The code of `queue-defaults.ts`, which is part of every program that uses the SDK. */
 export function renderDefaults(): string {
   const { namespace: _namespace, task: _task, ...defaults } = CONFIGURED_QUEUE_DEFAULTS;
   return `export const CONFIGURED_DEFAULTS = ${JSON.stringify(defaults)} as const;
 
 /** The defaults that each preset replaces. */
-export const PRESET_DEFAULTS = ${JSON.stringify(PRESETS)} as const;
-
-/** Options that the broker stores and echoes, but does not act on. Strict mode refuses them. */
-export const STORED_ONLY: readonly string[] = ${JSON.stringify(UNUSED.map(({ name }) => name))};`;
+export const PRESET_DEFAULTS = ${JSON.stringify(PRESETS)} as const;`;
 }
 
 /** The code of `option-table.ts`, which only the command line and the console use. */

@@ -11,6 +11,9 @@ import { routeChanges, routeOptions, withoutInherited } from './routes.ts';
 
 const RETENTION_SECONDS_MAX = 2 ** 31 - 1;
 
+/** A file states all options, so `create()` must not add its own. */
+const PLAIN: QueueConfig = { backoffMs: null, maxExpiries: null };
+
 /** Compares a queue with the file. */
 export async function planQueue(
   queen: Queen,
@@ -42,7 +45,7 @@ export async function planQueue(
   const configure = (from: QueueConfig | undefined, to: QueueConfig): Promise<unknown> =>
     queen
       .queue(name)
-      .config({ ...changedOptions(from ?? {}, to), ...labels, ...route })
+      .config({ ...(!from && PLAIN), ...changedOptions(from ?? {}, to), ...labels, ...route })
       .create({ mode: from ? 'merge' : 'replace', force });
   const execute = async (): Promise<unknown> => {
     if (!setsConfigs) return configure(before && old, options);

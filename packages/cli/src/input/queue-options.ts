@@ -28,10 +28,9 @@ export function readOption(name: string, given: unknown): QueueConfig {
     const choice = row.values.join(', ');
     throw new CliError(`${name} must be ${choice} or null, not ${stringifyJson(given)}`);
   }
-  // The broker stores any 32-bit integer for an option that has no effect.
-  if (row.section === 'unused' && typeof given === 'number' && (given | 0) === given)
-    return { [name]: given };
   const [value, expected] = convert(given, row.default);
+  if (row.section === 'unused' && value !== 0 && value !== row.default)
+    throw new CliError(`${name} has no effect: remove it`);
   if (value !== undefined) return { [name]: value };
   throw new CliError(`${name} must be ${expected}, not ${stringifyJson(given)}`);
 }
@@ -58,8 +57,11 @@ export function ownOptions(options: QueueConfig): QueueConfig {
   return { ...(preset && { preset }), ...Object.fromEntries(names.map((it) => [it, options[it]])) };
 }
 
+/** Options without effect make no difference. */
 function differingNames(before: QueueConfig, after: QueueConfig): Name[] {
-  return OPTION_NAMES.filter((it) => storedText(before, it) !== storedText(after, it));
+  return OPTION_NAMES.filter(
+    (it) => ROWS[it].section !== 'unused' && storedText(before, it) !== storedText(after, it),
+  );
 }
 
 /** The options in which `after` differs from `before`, as `name: old -> new`. */
@@ -91,10 +93,9 @@ export function shownValue(name: Name, value: unknown): unknown {
 export function ineffectiveOptions(given: QueueConfig, all: QueueConfig): string[] {
   const isSet = (name: Name): boolean => valueOf(all, name) !== ROWS[name].default;
   return OPTION_NAMES.flatMap((name) => {
-    const needs = ROWS[name].section === 'unused' ? [] : ROWS[name].needs;
+    const { needs } = ROWS[name];
     if (needs === undefined || !isSet(name) || needs.some(isSet)) return [];
     if (![name, ...needs].some((it) => it in given)) return [];
-    if (needs.length === 0) return `${name} is stored, but has no effect.`;
     const settings = needs.map((it) => {
       const usual = ROWS[it].default;
       return typeof usual === 'boolean' ? `${it}=${!usual}` : it;

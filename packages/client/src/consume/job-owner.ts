@@ -21,6 +21,7 @@ import { LeaseAcks } from './lease-acks.ts';
 import { MessageAcks } from './message-acks.ts';
 import type { ConsumedMessage, Message } from './message.ts';
 import { Renewals } from './renewal.ts';
+import { RetryWaits } from './retry-waits.ts';
 import { traceMethod } from './trace.ts';
 import { TURN_MS } from './turns.ts';
 
@@ -45,6 +46,7 @@ export abstract class JobOwner implements JobHost {
   readonly handler: Handler<never>;
   readonly listeners: Listeners;
   readonly lastTries: LastTries;
+  readonly retryWaits: RetryWaits;
   readonly pauses: GroupPauses;
   readonly messageAcks: MessageAcks = new MessageAcks(this);
   readonly leaseAcks: LeaseAcks = new LeaseAcks(this);
@@ -74,6 +76,7 @@ export abstract class JobOwner implements JobHost {
     this.handler = handler;
     this.listeners = listeners;
     this.lastTries = new LastTries(connection.http, settings);
+    this.retryWaits = new RetryWaits(connection, settings.queue);
     this.pauses = new GroupPauses(connection, settings);
     this.persistence = new Persistence(connection.http);
     this.#trace = traceMethod(connection);

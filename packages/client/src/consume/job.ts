@@ -22,6 +22,7 @@ import type { LeaseAckHost, LeaseAcks } from './lease-acks.ts';
 import type { Span, Verdict } from './message-acks.ts';
 import type { Message } from './message.ts';
 import { BROKER_BATCH } from './pop.ts';
+import type { RetryWaits } from './retry-waits.ts';
 
 /** Handlers that never wait for I/O may keep the event loop this long before acks and renewals get it. */
 const TIME_SLICE_MS = 50;
@@ -34,6 +35,7 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly leaseAcks: LeaseAcks;
   readonly handler: Handler<never>;
   readonly lastTries: LastTries;
+  readonly retryWaits: RetryWaits;
   readonly pauses: GroupPauses;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
@@ -195,7 +197,7 @@ export class Job implements ClaimHolder, ContextOwner {
       if (mayStart !== true && !(await mayStart)) continue;
       const error = schema && (await parsePayload(schema, claim.messages[0]!));
       if (error === undefined) spans.push(span);
-      else this.#refuse(span, error);
+      else await this.#refuse(span, error);
     }
     const jobs = spans.length > 1 ? spans.filter(isJobSpan) : spans;
     if (jobs.length === 0 || jobs.length === spans.length) return this.#handleShared(spans);
@@ -213,7 +215,7 @@ export class Job implements ClaimHolder, ContextOwner {
     for (const span of spans) {
       if (isAlone && (span.claim.isReleased || !(await this.#mayStart(span.claim)))) continue;
       const own = isAlone ? await this.#handle([span]) : failure;
-      if (own !== undefined) this.#fail(span, own);
+      if (own !== undefined) await this.#fail(span, own);
     }
   }
 
@@ -371,7 +373,7 @@ export class Job implements ClaimHolder, ContextOwner {
   }
 
   /** Acks a failure, unless the application has taken that over. */
-  #fail(span: Span, { error }: Failure, lastTry?: LastTry): void {
+  async #fail(span: Span, { error }: Failure, lastTry?: LastTry): Promise<void> {
     const { claim, from } = span;
     if (error === GIVE_BACK || claim.loss !== undefined) return this.#giveBack(claim);
     if (this.#host.settings.onError !== undefined) return;
@@ -381,7 +383,17 @@ export class Job implements ClaimHolder, ContextOwner {
     // As in #refuse: a dead letter would also pass the messages that the application has yet to ack.
     if ((isFinal || status === 'dlq') && claim.completedCount < from) return;
     if (isFinal) this.#host.lastTries.suspend(message, lastTry!);
+    if (!isFinal && status === 'failed') return this.#ackFailed(span, error);
     this.#ack(span, { status: isFinal ? 'dlq' : status, error, delayMs });
+  }
+
+  /** A group in pop mode has waits of its own. */
+  async #ackFailed(span: Span, error: unknown): Promise<void> {
+    const { claim } = span;
+    const message = claim.messages[Math.max(span.from, claim.completedCount)];
+    const mayWait = this.exclusivePartition !== undefined && claim.isHeld && message !== undefined;
+    const delayMs = mayWait ? await this.#host.retryWaits.before(message) : undefined;
+    this.#ack(span, { status: 'failed', error, delayMs });
   }
 
   async #reportFailure(input: Message | Message[], error: unknown): Promise<void> {
@@ -412,13 +424,13 @@ export class Job implements ClaimHolder, ContextOwner {
   }
 
   /** A payload that the schema rejects is a dead letter. A validator that throws may work next time. */
-  #refuse(span: Span, error: QueenError): void {
+  async #refuse(span: Span, error: QueenError): Promise<void> {
     // Moving past this message would also pass earlier ones that the application has yet to ack.
     if (span.claim.completedCount < span.from) return;
     this.startedCount += 1;
     this.#host.listeners.emit('failed', span.claim.messages[span.from]!, error);
     if (error.code === 'invalid_payload') this.#ack(span, { status: 'dlq', error: error.message });
-    else this.#ack(span, { status: 'failed', error });
+    else await this.#ackFailed(span, error);
   }
 
   #giveBack(claim: Claim): void {

@@ -55,8 +55,6 @@ export interface Request {
   readonly timeoutMs?: number;
   /** Shortens the client's timeout. */
   readonly timeoutMsMax?: number;
-  /** Lets the broker accept input that strict mode refuses. */
-  readonly isLenient?: boolean;
   /** Asks the broker to accept an ack or renewal after its lease has ended. */
   readonly acceptsLate?: boolean;
   /** The name of a hold on the log. */
@@ -292,7 +290,6 @@ export class HttpClient {
     if (body !== undefined)
       headers['content-type'] =
         typeof body === 'string' ? 'application/json' : 'application/x-queen-push';
-    if (request.isLenient === true) delete headers['queen-strict'];
     if (request.acceptsLate === true) headers['queen-accept-late'] = 'true';
     if (request.hold !== undefined) headers['queen-log-hold'] = request.hold;
     if (request.lastEventId !== undefined) headers['last-event-id'] = request.lastEventId;

@@ -93,8 +93,9 @@ export class QueueBuilder<
   }
 
   /**
-   * Creates the queue, or changes the options that `config()` named. With the mode `replace`, all others
-   * return to their defaults. `force` confirms that `kafkaCleanup` may delete the messages from before the oldest Kafka record.
+   * Creates the queue, or changes the options that `config()` named. A new queue retries a failed message for about a day,
+   * unless `backoffMs` is named. With the mode `replace`, the other options become those of a new queue.
+   * `force` confirms that `kafkaCleanup` may delete the messages from before the oldest Kafka record.
    *
    * @example
    * await queen.queue('orders').config({ preset: 'jobs', leaseTime: 30 }).create();
@@ -113,7 +114,7 @@ export class QueueBuilder<
       options: { ...(where !== undefined && config?.from && { where }), ...config },
       ...(force && { force }),
     };
-    return this.#change(() => configureQueue(this.#parts.connection, body));
+    return this.#change(() => configureQueue(this.#parts.connection.http, body));
   }
 
   /**

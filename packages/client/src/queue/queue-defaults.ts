@@ -48,6 +48,3 @@ export const PRESET_DEFAULTS = {
     maxWaitTimeSeconds: 86400,
   },
 } as const;
-
-/** Options that the broker stores and echoes, but does not act on. Strict mode refuses them. */
-export const STORED_ONLY: readonly string[] = ['priority', 'retryDelay', 'ttl', 'maxSize'];

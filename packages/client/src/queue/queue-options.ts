@@ -1,10 +1,10 @@
 // The options of a queue: their types, setting them, and a lookup of those that the SDK depends on.
 
 import type { QueueOptions } from '../admin/responses.ts';
-import type { Connection } from '../core/connection.ts';
+import type { QueenError } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
-import { CONFIGURED_DEFAULTS, STORED_ONLY } from './queue-defaults.ts';
+import { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue-defaults.ts';
 import type { ReadingOptions } from './where.ts';
 
 /** Options to change. One that is left out keeps its value; null restores its default. */
@@ -12,7 +12,7 @@ export type QueueConfig = {
   readonly [Name in keyof QueueOptions]?: QueueOptions[Name] | null | undefined;
 } & { readonly namespace?: string; readonly task?: string } & ReadingOptions;
 
-/** The broker's defaults for a queue that `create()` makes. The SDK does not send them. */
+/** The broker's defaults for a configured queue. `create()` replaces `retryLimit` in a new one. */
 export const QUEUE_DEFAULTS = Object.freeze({
   leaseTime: CONFIGURED_DEFAULTS.leaseTime,
   retryLimit: CONFIGURED_DEFAULTS.retryLimit,
@@ -25,27 +25,52 @@ export const QUEUE_DEFAULTS = Object.freeze({
   encryptionEnabled: CONFIGURED_DEFAULTS.encryptionEnabled,
 });
 
-/**
- * Creates or changes a queue. Programs written for Queen MQ set stored-only options, so those go in a
- * second, lenient request, after the broker has checked all the others strictly.
- */
+/** Creates or changes a queue. Strict mode makes the broker refuse a value for an option that has no effect. */
 export async function configureQueue<Result>(
-  { http, log }: Connection,
-  request: { readonly queue: string; readonly options: QueueConfig },
+  http: HttpClient,
+  request: {
+    readonly queue: string;
+    readonly mode: 'merge' | 'replace' | undefined;
+    readonly options: QueueConfig;
+  },
 ): Promise<Result> {
-  const { queue } = request;
-  const entries = Object.entries(request.options);
-  const storedOnly = entries.filter(
-    ([name, value]) => STORED_ONLY.includes(name) && Boolean(value),
-  );
-  const options = Object.fromEntries(entries.filter((entry) => !storedOnly.includes(entry)));
-  const path = api`/configure`;
-  const result = await http.configure<Result>('POST', path, { ...request, options });
-  if (storedOnly.length === 0) return result;
-  const names = storedOnly.map(([name]) => name).join(', ');
-  log('warn', `these queue options are stored but have no effect: ${names}`, { queue });
-  const body = JSON.stringify({ queue, options: Object.fromEntries(storedOnly) });
-  return http.send({ method: 'POST', path, body, repeat: 'keyed', isLenient: true });
+  const named = Object.entries(request.options).filter(([, value]) => value !== undefined);
+  const retries = retriesFor(request.options);
+  const takesRetries =
+    Object.keys(retries).length > 0 &&
+    (request.mode === 'replace' || (await isNew(http, request.queue)));
+  const options = { ...(takesRetries && retries), ...Object.fromEntries(named) };
+  return http.configure<Result>('POST', api`/configure`, { ...request, options });
+}
+
+/** The retries of the presets. They outlast an outage, and end a message that crashes its worker. */
+function retriesFor({ preset, backoffMs, maxExpiries }: QueueConfig): QueueConfig {
+  if (preset) return {};
+  const { jobs } = PRESET_DEFAULTS;
+  return {
+    ...(maxExpiries === undefined && { maxExpiries: jobs.maxExpiries }),
+    // So many retries suit only these waits.
+    ...(backoffMs === undefined && {
+      retryLimit: jobs.retryLimit,
+      backoffMs: [...jobs.backoffMs],
+      backoffJitterPercent: jobs.backoffJitterPercent,
+    }),
+  };
+}
+
+/** False also if the caller may not read the queue: its options must then stay. */
+async function isNew(http: HttpClient, queue: string): Promise<boolean> {
+  const isMissing = async (suffix: string): Promise<boolean> => {
+    try {
+      await http.get(api`/resources/queues/${queue}` + suffix);
+      return false;
+    } catch (error) {
+      if ((error as QueenError).retryable) throw error;
+      return (error as QueenError).status === 404;
+    }
+  };
+  // A follower may not have the queue yet. The depth costs more, but is linearizable.
+  return (await isMissing('?limit=1')) && isMissing('/depth');
 }
 
 /** The options of a queue; undefined when they cannot be read, for example for lack of permission. */

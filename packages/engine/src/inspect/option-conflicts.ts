@@ -48,7 +48,11 @@ function limitConflict(
 ): string | undefined {
   if (maxDeliveries === 0 || maxDeliveries > retryLimit) return undefined;
   // A user who sets only a low maxDeliveries means it to win.
-  if (retryLimit === defaultsOf(preset).retryLimit && maxDeliveries < retryLimit) return undefined;
+  // The SDK gives a new queue the retries of a preset.
+  const isDefault = [preset, 'jobs' as const].some(
+    (it) => retryLimit === defaultsOf(it).retryLimit,
+  );
+  if (isDefault && maxDeliveries < retryLimit) return undefined;
   return `retryLimit ${retryLimit} needs ${retryLimit + 1} deliveries, but maxDeliveries allows ${maxDeliveries}: raise maxDeliveries or lower retryLimit`;
 }
 
@@ -60,6 +64,7 @@ function groupConflict(group: GroupState | undefined): string | undefined {
     if (
       preset !== undefined ||
       group.queue.options[option] === undefined ||
+      String(group.queue.options[option]) === String(defaultsOf('jobs')[option]) ||
       group.consumption.options[option] !== undefined
     )
       continue;
