@@ -105,10 +105,25 @@ test('a value that the broker lowers is shown as stored, and is no drift', async
   expect(await run(`apply -f ${path} --check`)).toMatchObject({ code: 0 });
 });
 
+test('encryption ends only if a file or a call says so', async () => {
+  const { run, queen } = await startCli();
+  const isEncrypted = async () => (await queen.admin.getQueue('q')).options.encryptionEnabled;
+  await queen.queue('q').config({ encryptionEnabled: true }).create();
+  const input = '{ name: q, options: { leaseTime: 5 } }';
+  expect(await run('apply -f -', { input })).toMatchObject({ code: 0, error: '' });
+  expect(await run('apply -f - --check', { input })).toMatchObject({ code: 0 });
+  expect(await isEncrypted()).toBe(true);
+  await queen.queue('q').create({ mode: 'replace' });
+  expect(await isEncrypted()).toBe(true);
+  await run('apply -f -', { input: '{ name: q, options: { encryptionEnabled: false } }' });
+  expect(await isEncrypted()).toBe(false);
+});
+
 test('the broker also checks the options that a file resets', async () => {
   const { run, queen } = await startCli({ QUEEN_ENCRYPTION_FORBID_OFF: 'true' });
   await queen.queue('q').config({ encryptionEnabled: true }).create();
-  const { error } = await run('apply -f - --dry-run', { input: 'name: q' });
+  const input = '{ name: q, options: { encryptionEnabled: false } }';
+  const { error } = await run('apply -f - --dry-run', { input });
   expect(error).toContain('QUEEN_ENCRYPTION_FORBID_OFF');
 });
 

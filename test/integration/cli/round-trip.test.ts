@@ -254,6 +254,9 @@ test.each([1, 2, 3, 4])(
     const [source, empty, other] = [await startCli(ENV), await startCli(ENV), await startCli(ENV)];
     await configure(source, seed);
     await configure(other, -seed);
+    // An export does not turn encryption off.
+    for (const queue of NAMES)
+      await send(other, 'POST', '/configure', { queue, options: { encryptionEnabled: false } });
     const [wanted, before] = [await settingsOf(source), await settingsOf(other)];
     const { out: text } = await source.run('export --quotas');
     await applied(empty, text);

@@ -104,10 +104,13 @@ function ineffectiveSettings({ options, kafkaConfigs }: QueueManifest, all: Queu
   return [...remarks, `retention.ms has no effect without ${needs}.`];
 }
 
-/** What Kafka clients have set stays unless the file names it. */
+/** Encryption, and what Kafka clients have set, stay unless the file names it. */
 function keptOptions({ options }: QueueManifest, old: QueueConfig): QueueConfig {
-  const { kafkaPartitions, kafkaCleanup } = old;
-  return options.kafkaPartitions === 0 ? {} : { kafkaPartitions, kafkaCleanup };
+  const { encryptionEnabled, kafkaPartitions, kafkaCleanup } = old;
+  return {
+    encryptionEnabled,
+    ...(options.kafkaPartitions !== 0 && { kafkaPartitions, kafkaCleanup }),
+  };
 }
 
 /** The options while the configs change. One side's retention under the other's policy could remove records that both keep. */

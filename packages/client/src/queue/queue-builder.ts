@@ -94,7 +94,7 @@ export class QueueBuilder<
 
   /**
    * Creates the queue, or changes the options that `config()` named. A new queue retries a failed message for about a day,
-   * unless `backoffMs` is named. With the mode `replace`, the other options become those of a new queue.
+   * unless `backoffMs` is named. With the mode `replace`, the other options become those of a new queue, but encryption stays on.
    * `force` confirms that `kafkaCleanup` may delete the messages from before the oldest Kafka record.
    *
    * @example

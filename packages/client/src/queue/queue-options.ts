@@ -39,7 +39,10 @@ export async function configureQueue<Result>(
   const takesRetries =
     Object.keys(retries).length > 0 &&
     (request.mode === 'replace' || (await isNew(http, request.queue)));
-  const options = { ...(takesRetries && retries), ...Object.fromEntries(named) };
+  const keepsEncryption =
+    request.mode === 'replace' && request.options.encryptionEnabled === undefined;
+  const kept = keepsEncryption && (await encryptionOf(http, request.queue));
+  const options = { ...(takesRetries && retries), ...kept, ...Object.fromEntries(named) };
   return http.configure<Result>('POST', api`/configure`, { ...request, options });
 }
 
@@ -56,6 +59,14 @@ function retriesFor({ preset, backoffMs, maxExpiries }: QueueConfig): QueueConfi
       backoffJitterPercent: jobs.backoffJitterPercent,
     }),
   };
+}
+
+/** What keeps a queue encrypted when its options are replaced. */
+async function encryptionOf(http: HttpClient, queue: string): Promise<QueueConfig> {
+  if (await isNew(http, queue)) return {};
+  const path = api`/resources/queues/${queue}?limit=1`;
+  const { options } = await http.get<{ options: QueueOptions }>(path);
+  return options.encryptionEnabled ? { encryptionEnabled: true } : {};
 }
 
 /** False also if the caller may not read the queue: its options must then stay. */
