@@ -47,13 +47,9 @@ test('failed jobs are filtered, counted, shown with their stack and retried', as
   expect((await run('job list --state done')).code).toBe(1);
 });
 
-test('large integers in results and progress are kept, or reported', async () => {
+test('large integers in results and progress are kept', async () => {
   const { broker, queen, run } = await startCli();
   const text = '{"id":9007199254740993}';
-  const errors: string[] = [];
-  const plain = broker.connect({
-    logger: { info() {}, warn() {}, error: (it) => errors.push(it) },
-  });
   const exact = broker.connect({
     parseJson: (json) => JSON.parse(json.replaceAll(/-?\d{16}(?=\})/g, '"$&"')),
   });
@@ -71,9 +67,7 @@ test('large integers in results and progress are kept, or reported', async () =>
   expect(out).toContain('-9007199254740995');
   expect((await run('job list -o ndjson')).out).toContain(`"result":${text}`);
   expect(await exact.job(id).result()).toEqual({ id: '9007199254740993' });
-  await plain.job(id).status();
-  expect(await plain.job(id).result()).toEqual({ id: 2 ** 53 });
-  expect(errors).toEqual([expect.stringContaining('parseJson')]);
+  expect(await queen.job(id).result()).toEqual({ id: 9007199254740993n });
 
   await queen.queue('quotes').create();
   void queen.queue('quotes').respond(() => new JsonText(text));

@@ -113,12 +113,12 @@ test('a result that is not JSON fails its job without a retry', async () => {
   const parts = await scene();
   const { clock, letters, queue } = parts;
   const jobs = await Promise.all(times(3, (n) => queue().submit(n)));
-  const results = ['€'.repeat(20_000), 1n, 'x'.repeat(57_000)];
+  const results = ['€'.repeat(20_000), new Set([1]), 'x'.repeat(57_000)];
   void queue()
     .each()
     .consume(({ data }) => results[data]);
   await clock.advance(1000);
-  await expect(jobs[1]!.result()).rejects.toThrow('BigInt');
+  await expect(jobs[1]!.result()).rejects.toThrow('Set');
   expect(await jobs[2]!.result()).toBe(results[2]);
   expect(await letters()).toMatchObject([{ retryCount: 0 }]);
 });

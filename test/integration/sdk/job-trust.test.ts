@@ -60,7 +60,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode, a forged message', (mode
       .consume(async ({ data }, { signal }) => {
         await clock.sleep(2000);
         seen.push([data, signal.aborted]);
-        return 1n;
+        return new Set([1]);
       });
     await clock.advance(1000);
     await job.cancel();

@@ -60,7 +60,11 @@ describe('batching', () => {
 
   test('a bad item fails only its caller, also when the broker refuses the whole request', async () => {
     const queue = connect().queue(queueName()).partition('p');
-    const bad = [{ data: 'x', partition: 'x'.repeat(500) }, { data: 1n }, { data: undefined }];
+    const bad = [
+      { data: 'x', partition: 'x'.repeat(500) },
+      { data: new Set([1]) },
+      { data: undefined },
+    ];
     const items = [{ data: 0 }, bad[0]!, { data: 1 }, bad[1]!, bad[2]!, { data: 2 }];
     const results = await Promise.allSettled(items.map((item) => queue.push(item)));
     expect(results.map((it) => (it.status === 'rejected' ? it.reason.code : 'ok'))).toEqual([
@@ -119,11 +123,11 @@ describe('items', () => {
       .push([{ data: 2, transactionId: 'a' }, { data: 3 }])
       .onSuccess(record('success'))
       .onDuplicate(record('duplicate'));
-    expect(await queue.push({ data: 4n }).onError(record('error'))).toBeNull();
+    expect(await queue.push({ data: Infinity }).onError(record('error'))).toBeNull();
     expect(calls).toEqual([
       ['duplicate', 2],
       ['success', 3],
-      ['error', 4n],
+      ['error', Infinity],
     ]);
   });
 

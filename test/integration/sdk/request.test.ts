@@ -71,7 +71,7 @@ test('an invalid payload and a result that is no JSON are errors for the caller'
   const { queen, ask } = await start();
   void queen
     .queue('q', { schema: COUNTED })
-    .respond(({ data }) => (data.n > 0 ? data.doubled : 1n));
+    .respond(({ data }) => (data.n > 0 ? data.doubled : new Set([1])));
   expect(await ask({ n: 2 })).toBe(4);
   expect(await ask('two')).toMatchObject({ cause: { code: 'invalid_payload' } });
   expect((await ask({ n: 0 })).message).toContain('cannot be sent as JSON');

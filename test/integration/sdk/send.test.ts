@@ -128,6 +128,52 @@ describe('send()', () => {
   });
 });
 
+describe('values that JSON.parse and JSON.stringify would change', () => {
+  const id = 9007199254740993n;
+
+  test.each([false, true])('a large integer is a bigint, with framedPop %s', async (framedPop) => {
+    const { broker } = await scene();
+    const body = `{"items":[{"queue":"q","payload":{"id":${id}}}]}`;
+    await broker.fetch('/api/v1/push', { method: 'POST', body });
+    const queen = broker.connect({ framedPop });
+    await queen
+      .queue('q')
+      .limit(1)
+      .each()
+      .consume(({ data }) => queen.queue('copy').send(data));
+    expect(await all(queen, 'copy')).toMatchObject([{ data: { id } }]);
+    const rounding = broker.connect({ framedPop, parseJson: JSON.parse });
+    expect(await rounding.queue('q').group('g').pop()).toMatchObject([{ data: { id: 2 ** 53 } }]);
+  });
+
+  test('so it is in KV, in a timer and for a schema', async () => {
+    const { queen } = await scene();
+    await queen.kv.put('n', 'k', { id }, { forever: true });
+    expect((await queen.kv.get('n', 'k')).value).toEqual({ id });
+    const validate = (value) => (value === id ? { value } : { issues: [{ message: 'changed' }] });
+    const schema = { '~standard': { version: 1, vendor: 'test', validate } };
+    const { timerKey } = await queen.queue('q', { schema }).send(id, { delay: '1h' });
+    expect((await queen.timer('q').key(timerKey).peek()).data).toBe(id);
+  });
+
+  test.each([new Set([1]), new Map([[1, 2]]), Number.NaN])('%o is refused', async (value) => {
+    const { queen } = await scene();
+    for (const call of [
+      () => queen.queue('q').send({ value }),
+      () => queen.queue('q').submit({ value }),
+      () => queen.transaction().queue('q').send({ value }).commit(),
+      () => queen.ephemeral.send('q', { value }),
+    ]) {
+      await expect(async () => call()).rejects.toMatchObject({
+        code: 'invalid_payload',
+        message: expect.stringContaining('"value" is'),
+      });
+    }
+    await expect(queen.kv.put('n', 'k', value, { forever: true })).rejects.toThrow('plain data');
+    expect(await all(queen)).toEqual([]);
+  });
+});
+
 describe.each([
   ['"id", "type"', (queen) => queen.queue('q').push(EVENT)],
   ['"partitionKey"', (queen) => queen.queue('q').push([{ data: 1, partitionKey: 'p' }])],

@@ -65,7 +65,9 @@ describe('kv', () => {
         code: 'invalid_argument',
       });
     }
-    await expect(kv.put('n', 'k', 1n, FOREVER)).rejects.toMatchObject({ code: 'invalid_argument' });
+    await expect(kv.put('n', 'k', new Set([1]), FOREVER)).rejects.toMatchObject({
+      code: 'invalid_argument',
+    });
     await expect(kv.get('N', 'k')).rejects.toMatchObject({
       code: 'kv_bad_request',
       reason: 'kv_bad_namespace',

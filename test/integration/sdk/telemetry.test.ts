@@ -102,7 +102,7 @@ test('transactions and timers carry the context of the active span', async () =>
 
 test('a push that fails ends its span with the code', async () => {
   const { queen } = await traced();
-  await expect(queen.queue('q').push({ data: 1n })).rejects.toThrow('JSON');
+  await expect(queen.queue('q').push({ data: new Set([1]) })).rejects.toThrow('JSON');
   await expect(queen.queue('q'.repeat(500)).push({ data: 1 })).rejects.toThrow('too long');
   const codes = exporter.getFinishedSpans().map(({ attributes }) => attributes['error.type']);
   expect(codes).toEqual(['invalid_payload', 'name_too_long']);

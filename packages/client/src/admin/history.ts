@@ -115,7 +115,6 @@ function noteChange(ids: Map<string, string>, event: Event<unknown>): boolean {
 
 /** A 64-bit hash, as text. */
 function hashOf(payload: unknown): string {
-  // The client's `parseJson` may have made big integers.
   const text = JSON.stringify([payload], (_, it: unknown) =>
     typeof it === 'bigint' ? `${it}n` : it,
   );

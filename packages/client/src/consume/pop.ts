@@ -5,6 +5,7 @@ import type { Connection } from '../core/connection.ts';
 import { invalidArgument, messageOf } from '../errors.ts';
 import { unexpectedResponse } from '../http/failures.ts';
 import { api, queryString } from '../http/paths.ts';
+import { isBuiltIn } from '../input/exact-json.ts';
 import type { Query } from '../http/paths.ts';
 import { mintId } from '../platform/ids.ts';
 import { deliveredMessages } from './attempts.ts';
@@ -152,7 +153,7 @@ export function popQuery(settings: PopSettings, { frames, attemptId, ...own }: Q
 /** Whether to ask for the binary form. An application's own `fetch` and `parseJson` may expect JSON. */
 export function acceptsFrames({ settings, forms }: Connection, isBusy: boolean): boolean {
   if (settings.framedPop !== 'auto') return settings.framedPop;
-  const isPlain = settings.fetch === undefined && settings.parseJson === JSON.parse;
+  const isPlain = settings.fetch === undefined && isBuiltIn(settings.parseJson);
   return isBusy && isPlain && forms.framedPop.isUsable;
 }
 

@@ -4,6 +4,7 @@ import { invalidArgument } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import type { Fetch } from '../http/fetch-transport.ts';
 import { bound, knownKeys, wholeNumber } from '../input/arguments.ts';
+import { parseExact } from '../input/exact-json.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
 import type { Timers } from '../platform/time.ts';
 import type { PushedItem } from '../produce/push-types.ts';
@@ -71,7 +72,7 @@ interface Options {
   pushCompression: boolean;
   /** Asks for pop responses in the binary form. `auto`: for busy workers, while it can be read. */
   framedPop: boolean | 'auto';
-  /** Replaces `JSON.parse` for successful responses, for example to keep large integers exact. */
+  /** Parses successful responses. The default gives an integer beyond 2^53 as a `bigint`, and `JSON.parse` rounds it. */
   parseJson: (text: string) => unknown;
   /** Replaces the HTTP transport. */
   fetch: Fetch;
@@ -146,7 +147,7 @@ export function readSettings(input: string | readonly string[] | QueenOptions): 
   const settings: Settings = {
     ...CLIENT_DEFAULTS,
     fetch: undefined,
-    parseJson: JSON.parse,
+    parseJson: parseExact,
     timers: SYSTEM_TIMERS,
     ...withoutUndefined(options),
     urls: urls.map(baseUrl),

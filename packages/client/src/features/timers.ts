@@ -7,6 +7,7 @@ import type { Telemetry } from '../core/telemetry.ts';
 import { invalidArgument } from '../errors.ts';
 import { api, queryString } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
+import { payloadParser } from '../input/exact-json.ts';
 import { readHeaders } from '../input/headers.ts';
 import type { MessageHeaders } from '../input/headers.ts';
 import { cannotNarrow, refuseExtra } from '../input/narrowing.ts';
@@ -176,7 +177,8 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
     const timer = await this.#parts.connection.http.get<PeekedTimer<T>>(path);
     if (!timer.found) return timer;
     const bytes = Uint8Array.from(atob(timer.payload), (character) => character.charCodeAt(0));
-    return { ...timer, data: JSON.parse(new TextDecoder().decode(bytes)) as T };
+    const parse = payloadParser(this.#parts.connection.settings.parseJson);
+    return { ...timer, data: parse(new TextDecoder().decode(bytes)) as T };
   }
 
   /** Lists the queue's pending timers by key, without their payloads. */

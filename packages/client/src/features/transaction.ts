@@ -190,7 +190,10 @@ export class Transaction {
         const payload = encodePayload(data);
         const context = this.#parts.connection.telemetry?.activeHeaders();
         this.#addText('jobs', encodeJob({ queue, partition, group }, payload, rest, context));
-        if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, [payload]));
+        if (schema !== undefined)
+          this.#validations.push(() =>
+            validatePayloads(schema, [payload], this.#parts.connection.settings),
+          );
         return this;
       },
       link: (messages, linkOptions = {}) =>
@@ -281,7 +284,10 @@ export class Transaction {
   /** Serializes payloads now, and has them validated at the commit. */
   #encode(items: readonly Item[], schema: StandardSchema | undefined): string[] {
     const payloads = items.map((item) => encodePayload(item.payload));
-    if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, payloads));
+    if (schema !== undefined)
+      this.#validations.push(() =>
+        validatePayloads(schema, payloads, this.#parts.connection.settings),
+      );
     return payloads;
   }
 

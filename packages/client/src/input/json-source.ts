@@ -47,17 +47,6 @@ export function membersOf(text: string): Map<string, string> {
   return members;
 }
 
-/** Whether `JSON.parse` changes the digits of an integer in valid JSON. */
-export function hasRoundedInteger(text: string): boolean {
-  const tokens = /"|\d[\d.eE+-]*/g;
-  for (let match; (match = tokens.exec(text)) !== null;) {
-    const [token] = match;
-    if (token === '"') tokens.lastIndex = stringEnd(text, match.index);
-    else if (/^\d{16,}$/.test(token) && String(Number(token)) !== token) return true;
-  }
-  return false;
-}
-
 /** Valid JSON without the white space between its tokens. */
 export function compact(text: string): string {
   const parts: string[] = [];
@@ -97,7 +86,7 @@ function valueEnd(text: string, start: number): number {
 }
 
 /** The position after the string that opens at `start`. */
-function stringEnd(text: string, start: number): number {
+export function stringEnd(text: string, start: number): number {
   let at = start + 1;
   while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
   return at + 1;

@@ -1,11 +1,11 @@
 // A payload that is JSON text already.
 
 /**
- * Pushes JSON exactly as it is written, for example with integers that a JavaScript number cannot hold.
- * It must be the whole payload, or the whole value of a key. The constructor throws a SyntaxError if the text is not JSON.
+ * Pushes JSON exactly as it is written, for example with decimals that a JavaScript number cannot hold.
+ * It may be a payload, the value of a key, or a part of either. The constructor throws a SyntaxError if the text is not JSON.
  *
  * @example
- * await queen.queue('orders').push({ data: new JsonText('{"id":12345678901234567890}') });
+ * await queen.queue('orders').push({ data: new JsonText('{"total":0.10000000000000000001}') });
  */
 export class JsonText {
   readonly text: string;
@@ -15,7 +15,7 @@ export class JsonText {
     this.text = text;
   }
 
-  /** Inside another value it becomes the parsed value, with JavaScript's precision. */
+  /** For `JSON.stringify` it is the parsed value, with JavaScript's precision. */
   toJSON(): unknown {
     return JSON.parse(this.text);
   }

@@ -1,12 +1,13 @@
 // Reads the items of a push and encodes them. A payload is serialized during the call, so a later
 // change to the caller's object does not change the message.
 
+import type { Settings } from '../core/options.ts';
 import { invalidArgument, messageOf, QueenError } from '../errors.ts';
 import { identifier, listOf } from '../input/arguments.ts';
+import { payloadParser, stringifyExact } from '../input/exact-json.ts';
 import { readHeaders } from '../input/headers.ts';
 import type { MessageHeaders } from '../input/headers.ts';
 import { otherKeys, wouldIgnore } from '../input/ignored-input.ts';
-import { JsonText } from '../input/json-text.ts';
 import { readPriority } from '../input/priority.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { SchemaResult, StandardSchema } from '../input/schema.ts';
@@ -141,10 +142,9 @@ class ReadItem implements Item {
 
 /** A payload as JSON. Throws `invalid_payload`. */
 export function encodePayload(payload: unknown): string {
-  if (payload instanceof JsonText) return payload.text;
   let text: string | undefined;
   try {
-    text = JSON.stringify(payload);
+    text = stringifyExact(payload);
   } catch (cause) {
     const message = `the payload cannot be sent as JSON: ${messageOf(cause)}`;
     throw new QueenError('invalid_payload', message, { cause });
@@ -181,8 +181,10 @@ export function encodedSize(item: Item, payloadText: string): number {
 export function validatePayloads(
   schema: StandardSchema,
   payloadTexts: readonly string[],
+  { parseJson }: Settings,
 ): Promise<void> | undefined {
-  const results = payloadTexts.map((text) => schema['~standard'].validate(JSON.parse(text)));
+  const parse = payloadParser(parseJson);
+  const results = payloadTexts.map((text) => schema['~standard'].validate(parse(text)));
   if (results.some((result) => 'then' in result)) {
     return Promise.all(results.map(async (result) => result)).then(throwFirstIssue);
   }

@@ -81,6 +81,7 @@ export class Producer {
         validatePayloads(
           settings.schema,
           call.encoded.map(({ payload }) => payload),
+          this.#connection.settings,
         );
       const earlier =
         this.#validating.size > 0 ? this.#validating.get(settings.queue + callScope()) : undefined;

@@ -2,7 +2,8 @@
 
 import type { Connection } from '../../core/connection.ts';
 import { QueenError } from '../../errors.ts';
-import { hasRoundedInteger, parsePayloadsWith } from '../../input/json-source.ts';
+import { isBuiltIn, mayHaveLargeInteger } from '../../input/exact-json.ts';
+import { parsePayloadsWith } from '../../input/json-source.ts';
 
 /** The members of a response that hold the application's JSON. */
 const VALUE_NAME = /^"(?:progress|results?|payload|stepState)"$/;
@@ -84,28 +85,15 @@ export function isOpen(state: JobState | undefined): boolean {
   return state === 'waiting' || state === 'running';
 }
 
-/** Makes the parser of responses. The client's `parseJson` gets only values with large integers, in the form of KV values. */
-export function responseParser({
-  settings: { parseJson },
-  log,
-}: Connection): (text: string) => unknown {
-  let hasWarned = false;
-  const read = (raw: string): unknown => {
-    if (!hasRoundedInteger(raw)) return JSON.parse(raw);
-    if (parseJson === JSON.parse && !hasWarned) {
-      hasWarned = true;
-      log(
-        'error',
-        'a job has an integer beyond 2^53, which is rounded: give the client a parseJson that keeps it',
-        {},
-      );
-    }
-    return (parseJson(`{"value":${raw}}`) as { value: unknown }).value;
-  };
+/** Makes the parser of responses. An application's `parseJson` gets only values with large integers, in the form of KV values. */
+export function responseParser({ settings: { parseJson } }: Connection): (text: string) => unknown {
+  if (isBuiltIn(parseJson)) return parseJson;
+  const read = (raw: string): unknown =>
+    mayHaveLargeInteger(raw)
+      ? (parseJson(`{"value":${raw}}`) as { value: unknown }).value
+      : JSON.parse(raw);
   return (text) =>
-    /[^"\w]\d{16}/.test(text) && hasRoundedInteger(text)
-      ? parsePayloadsWith(text, read, VALUE_NAME)
-      : JSON.parse(text);
+    mayHaveLargeInteger(text) ? parsePayloadsWith(text, read, VALUE_NAME) : JSON.parse(text);
 }
 
 /** The reason of an aborted signal. */

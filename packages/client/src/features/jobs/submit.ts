@@ -21,7 +21,7 @@ export async function submitJob(
   try {
     const id = mintJobId();
     const text = encodeJob({ id, queue, partition, group }, payload, options, span?.headers);
-    const validation = schema && validatePayloads(schema, [payload]);
+    const validation = schema && validatePayloads(schema, [payload], connection.settings);
     if (validation !== undefined) await validation;
     const submitted = await consumers.jobRoutes.submit(text);
     span?.end();

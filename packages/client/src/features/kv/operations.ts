@@ -1,8 +1,8 @@
 // Builds KV operations from the arguments of the SDK, for single calls and for transactions.
 
-import { invalidArgument } from '../../errors.ts';
+import { invalidArgument, messageOf } from '../../errors.ts';
 import { identifier, knownKeys, nonEmpty, wholeNumber, durationMs } from '../../input/arguments.ts';
-import { JsonText, withMember } from '../../input/json-text.ts';
+import { stringifyExact } from '../../input/exact-json.ts';
 import { refuseOtherOptions } from '../../input/narrowing.ts';
 import type { Timers } from '../../platform/time.ts';
 import type {
@@ -97,11 +97,9 @@ export class KvOperations {
 /** The operation as JSON text. Throws `invalid_argument` for a value that JSON cannot hold. */
 export function encodeOperation(operation: object): string {
   try {
-    const { value, ...rest } = operation as { readonly value?: unknown };
-    if (!(value instanceof JsonText)) return JSON.stringify(operation);
-    return withMember(rest, 'value', value.text);
+    return stringifyExact(operation)!;
   } catch (cause) {
-    throw invalidArgument('the value cannot be converted to JSON', cause);
+    throw invalidArgument(`the value cannot be converted to JSON: ${messageOf(cause)}`, cause);
   }
 }
 

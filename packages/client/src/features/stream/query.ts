@@ -127,7 +127,16 @@ export class RegisteredQuery {
   ): Promise<T> {
     const body = `${JSON.stringify({ query_id: this.#query.id, ...fields }).slice(0, -1)}${members}}`;
     const path = `/streams/v1/${route}`;
-    const request = { method: 'POST', path, body, repeat: 'safe', onUnknownOutcome } as const;
+    // State has a tag for each `bigint`, so a large number in it must stay a number.
+    const parseJson = JSON.parse;
+    const request = {
+      method: 'POST',
+      path,
+      body,
+      repeat: 'safe',
+      parseJson,
+      onUnknownOutcome,
+    } as const;
     return sendPersistently(
       this.#http,
       request,

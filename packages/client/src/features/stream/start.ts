@@ -15,6 +15,7 @@ import {
   timestamp,
   wholeNumber,
 } from '../../input/arguments.ts';
+import { isBuiltIn } from '../../input/exact-json.ts';
 import { NumberReader } from './numbers.ts';
 import { callback, configHashOf } from './pipeline.ts';
 import type { Pipeline } from './pipeline.ts';
@@ -139,7 +140,7 @@ function numberReaderOf(
   // A computed number that rounds to the integer looks like a copy of it, so only the input can be reported.
   const text =
     'a message has an integer beyond 2^53. Copies keep its digits, but what a function computes from it is rounded: pass bigInts: true to run()';
-  if (settings.parseJson === JSON.parse)
+  if (isBuiltIn(settings.parseJson))
     return new NumberReader(bigInts, ({ transactionId }) =>
       log('error', text, { queryId, transactionId }),
     );
