@@ -90,7 +90,7 @@ function fill(
   queue: string,
   partition = `'p' || i % ${PARTITIONS}`,
 ): Promise<unknown> {
-  return client.query(`INSERT INTO queen_outbox (queue, partition, payload)
+  return client.query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload)
     SELECT '${queue}', ${partition}, ${PAYLOAD} FROM generate_series(1, ${count}) i`);
 }
 
@@ -110,7 +110,8 @@ async function drains(
     const { database, client } = await table();
     await fill(client, backlog, 'drained');
     // What loading the table leaves to do would fall into the rounds of both contestants.
-    for (const sql of ['VACUUM ANALYZE queen_outbox', 'CHECKPOINT']) await client.query(sql);
+    for (const sql of ['VACUUM ANALYZE queen_outbox.queen_outbox', 'CHECKPOINT'])
+      await client.query(sql);
     turns[name] = async () => {
       const relay = await outbox.relay({ queen, database });
       const ms = await timed(() => until('the relay', () => sentBy(relay) >= rows));
@@ -129,8 +130,11 @@ async function bursts(stage: Stage, rows: number): Promise<Turns> {
   const { database, client } = await table();
   await outbox.relay({ queen, database });
   const isEmpty = async (condition: string): Promise<boolean> =>
-    (await client.query(`SELECT FROM queen_outbox WHERE ${condition} ORDER BY id LIMIT 1`))
-      .rowCount === 0;
+    (
+      await client.query(
+        `SELECT FROM queen_outbox.queen_outbox WHERE ${condition} ORDER BY id LIMIT 1`,
+      )
+    ).rowCount === 0;
   const turnOf =
     ([partitions, queue, partition]: (typeof BURSTS)[number]): Turn =>
     async () => {
@@ -151,7 +155,7 @@ async function inserts(stage: Stage, relayCount: number): Promise<Turns> {
   const script = join(stage.folder(), 'insert.sql');
   writeFileSync(
     script,
-    `INSERT INTO queen_outbox (queue, partition, payload) VALUES ('inserted', :client_id, '0')`,
+    `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) VALUES ('inserted', :client_id, '0')`,
   );
   const turnOf =
     (count: number): Turn =>
@@ -199,7 +203,10 @@ async function pauseOf(
   const relays = await inParallel(2, () => outbox.relay({ queen, database: url }));
   const send = async (writer: Client): Promise<void> => {
     await outbox.send(writer, 'paused', 0);
-    await until('the row', async () => (await writer.query('TABLE queen_outbox')).rowCount === 0);
+    await until(
+      'the row',
+      async () => (await writer.query('TABLE queen_outbox.queen_outbox')).rowCount === 0,
+    );
   };
   await send(client);
   // The fault meets any moment of the relays' one-second cycle.

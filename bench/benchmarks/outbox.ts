@@ -19,7 +19,7 @@ import { inParallel, timed, times, until } from '../runner/timing.ts';
 
 const RATE = 'messages stored (1/s)';
 const P50 = 'time to delivery p50 (ms)';
-const INSERT = `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'relayed', * FROM unnest($1::text[], $2::json[])`;
+const INSERT = `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT 'relayed', * FROM unnest($1::text[], $2::json[])`;
 
 export const benchmark = defineBenchmark({
   what: "the outbox's rate and latency beside direct pushes; it needs PostgreSQL",

@@ -22,7 +22,10 @@ beforeAll(async () => {
 
 /** The table of 0.5.0 differs only in this index. */
 async function start() {
-  const started = await startOutbox(postgres);
+  const started = await startOutbox(postgres, {
+    install: (it) => released.install(it),
+    table: 'queen_outbox',
+  });
   await started.pool.query('DROP INDEX queen_outbox_turns');
   return started;
 }

@@ -10,7 +10,7 @@ import { outbox, range, startOutbox, test } from './fixture.ts';
 const postgres = usePostgres();
 
 const burst = (count: number, queue: string, partition: string, payload = `'0'`) =>
-  `INSERT INTO queen_outbox (queue, partition, payload) SELECT ${queue}, ${partition}, ${payload} FROM generate_series(1, ${count}) i;`;
+  `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT ${queue}, ${partition}, ${payload} FROM generate_series(1, ${count}) i;`;
 const single = (queue: string, partition: string) =>
   burst(1, `'${queue}'`, `'${partition}'`, `'"single"'`);
 
@@ -60,12 +60,12 @@ test('turns keep the order of each partition, also around refused rows and jobs'
   }));
   await outbox.send(client, rows);
   await pool.query(
-    `UPDATE queen_outbox SET headers = '[]' WHERE id % 997 = 0; UPDATE queen_outbox SET job = '{}' WHERE id % 501 = 0`,
+    `UPDATE queen_outbox.queen_outbox SET headers = '[]' WHERE id % 997 = 0; UPDATE queen_outbox.queen_outbox SET job = '{}' WHERE id % 501 = 0`,
   );
   await relay();
   await eventually('the refused rows to be mended', async () => {
     await pool.query(
-      'UPDATE queen_outbox SET headers = null, retry_at = null WHERE error IS NOT NULL',
+      'UPDATE queen_outbox.queen_outbox SET headers = null, retry_at = null WHERE error IS NOT NULL',
     );
     return (await outbox.status(pool)).pending === 0;
   });
@@ -79,7 +79,7 @@ test('turns keep the order of each partition, also around refused rows and jobs'
 test('a key whose rows are refused does not hold up another of its queue', async () => {
   const { relay, pool, stored } = await startOutbox(postgres);
   await pool.query(
-    `${burst(3000, `'q'`, `'k/' || i`)} UPDATE queen_outbox SET headers = '[]'; ${single('q', 'z/1')}`,
+    `${burst(3000, `'q'`, `'k/' || i`)} UPDATE queen_outbox.queen_outbox SET headers = '[]'; ${single('q', 'z/1')}`,
   );
   await relay();
   await eventually('the row', async () => (await stored('z/1')).length > 0);
@@ -91,7 +91,7 @@ test('repeated transaction ids cost a request for each batch, not for each repea
   await queen
     .queue('d')
     .push(range(200).map((i) => ({ data: 'first', transactionId: 20 * (i + 1) })));
-  await pool.query(`INSERT INTO queen_outbox (queue, payload, transaction_id)
+  await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, payload, transaction_id)
     SELECT 'd', to_json(i), CASE i % 100 WHEN 1 THEN i - 1 ELSE i END FROM generate_series(2, 4000) i`);
   const running = await relay();
   await left();
@@ -120,7 +120,7 @@ test('a job whose dependency is gone fails and lets its partition go on, unless 
   const client = await connect();
   const refused = await outbox.submit(client, 'q', 0);
   await pool.query(
-    `UPDATE queen_outbox SET is_held = true, error = 'refused', retry_at = 'infinity'`,
+    `UPDATE queen_outbox.queen_outbox SET is_held = true, error = 'refused', retry_at = 'infinity'`,
   );
   const [waits, fails, later] = await outbox.submit(client, [
     { queue: 'waits', payload: 0, dependsOn: [refused] },
@@ -144,7 +144,7 @@ test('only the relay that sends listens, and the others write nothing', async ()
   try {
     const [first] = [await relay(), await relay(), await relay(undefined, { database })];
     const writers = statements.mock.contexts.filter((_, i) =>
-      /INSERT INTO "queen_outbox_relay"/.test(statements.mock.calls[i]![0]),
+      /INSERT INTO "queen_outbox"\."queen_outbox_relay"/.test(statements.mock.calls[i]![0]),
     );
     expect([count(/ LISTEN/), new Set(writers).size]).toEqual([1, 1]);
     await first.close();

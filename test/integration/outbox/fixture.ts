@@ -22,12 +22,13 @@ export async function storedIn(queen: Queen, partition: string) {
   return (await reader.batch(10_000).wait(false).pop()).map(({ data }) => data);
 }
 
-/** `install` replaces the installation of the tables. */
+/** `install` replaces the installation of the tables, and `table` is where that puts the rows. */
 export async function startOutbox(
   postgres: () => Promise<Postgres>,
   {
     env = {},
     encoding = 'UTF8',
+    table = 'queen_outbox.queen_outbox',
     install = (pool: Pool): Promise<unknown> => outbox.install(pool),
   } = {},
 ) {
@@ -68,7 +69,7 @@ export async function startOutbox(
   };
   const add = (partition: string, ...payloads: unknown[]) =>
     pool.query(
-      `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'q', $1, json_array_elements($2)`,
+      `INSERT INTO ${table} (queue, partition, payload) SELECT 'q', $1, json_array_elements($2)`,
       [partition, JSON.stringify(payloads)],
     );
   const left = (count = 0) =>

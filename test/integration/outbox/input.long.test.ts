@@ -11,7 +11,7 @@ import { outbox, range, startOutbox, test } from './fixture.ts';
 
 const postgres = usePostgres();
 
-test('a list of rows is one statement, and keeps its order', async () => {
+test('a list of rows is one INSERT, and keeps its order', async () => {
   const { relay, connect, left, stored, queen } = await startOutbox(postgres);
   const client = await connect();
   const query = vi.fn(
@@ -31,8 +31,9 @@ test('a list of rows is one statement, and keeps its order', async () => {
   await expect(outbox.send({ query }, [{ ...rows[0]!, urgency: 1 } as never])).rejects.toThrow(
     'no option',
   );
-  expect([query.mock.calls.length, sent.length, sent[300]]).toEqual([
-    2,
+  await new Outbox({ table: 'queen_outbox.queen_outbox' }).send({ query }, 'other', 1);
+  expect([query.mock.calls.map(([text]) => text.slice(0, 6)), sent.length, sent[300]]).toEqual([
+    ['SELECT', 'INSERT', 'SELECT', 'INSERT', 'INSERT'],
     301,
     { transactionId: 't' },
   ]);
@@ -65,12 +66,12 @@ test.each([
     await outbox.send(client, 'q', new JsonText('"\ud800"'), { partition: name });
     // The broker's error quotes this header's name, and shortens it with "…".
     await pool.query(
-      `INSERT INTO queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', $1)`,
+      `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', $1)`,
       [{ [name.repeat(200)]: 'x' }],
     );
     const text = (start: string) => `convert_from(decode('${start}', 'hex'), '${encoding}')`;
     if (bytes !== undefined)
-      await pool.query(`INSERT INTO queen_outbox (queue, partition, payload)
+      await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload)
       VALUES ('q', 'c', ${text(`22${bytes}22`)}::json), ('q', 'c', '1'), ('q', ${text(bytes)}, '0')`);
     await add('a', ...range(1100));
     await add(name, 'last');
@@ -108,18 +109,18 @@ test("a URL's schema names the table, unless that has a schema of its own", asyn
   expect((await run(`outbox status --database ${url}`)).error).toContain('outbox install');
   await outbox.install(url);
   await pool.query(
-    `INSERT INTO "My App".queen_outbox (queue, partition, payload) VALUES ('q', 'a', '1'), ('q', 'a', '2')`,
+    `INSERT INTO "queen_outbox_My App".queen_outbox (queue, partition, payload) VALUES ('q', 'a', '1'), ('q', 'a', '2')`,
   );
   await add('a', 0);
   expect(await json(`outbox status --database ${url}`)).toMatchObject({ pending: 2 });
-  expect(await new Outbox({ table: 'public.queen_outbox' }).status(url)).toMatchObject({
+  expect(await new Outbox({ table: 'queen_outbox.queen_outbox' }).status(url)).toMatchObject({
     pending: 1,
   });
   await relay(undefined, { database: url });
   await eventually('the rows', async () => (await outbox.status(url)).pending === 0);
   expect([await stored(), errors]).toEqual([
     [1, 2],
-    [expect.stringContaining('public.queen_outbox')],
+    [expect.stringContaining('queen_outbox.queen_outbox')],
   ]);
 });
 
@@ -204,7 +205,7 @@ test('the priority of a row reaches the broker, and is no header there', async (
     { queue: 'q', partition: 'high', payload: 0, priority: 9, headers: { a: 'b' } },
   ]);
   await outbox.submit({ query }, 'q', 0, { partition: 'job', priority: 5 });
-  await query(`INSERT INTO queen_outbox (queue, partition, payload, headers)
+  await query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, headers)
     VALUES ('q', 'sql', '0', '{"queen-priority": 3}')`);
   await expect(outbox.send({ query }, 'q', 0, { priority: 10 })).rejects.toThrow('from 0 to 9');
   await relay();

@@ -18,7 +18,7 @@ import { outbox, range, startOutbox, test } from './fixture.ts';
 const postgres = usePostgres();
 
 const fill = (count: number, partition = 'i % 100') =>
-  `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'b', ${partition}, '0' FROM generate_series(1, ${count}) i`;
+  `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT 'b', ${partition}, '0' FROM generate_series(1, ${count}) i`;
 const metric = (relay: Relay, name: string) =>
   Number(new RegExp(`^queen_outbox_${name} (.*)`, 'm').exec(relay.metrics())?.[1]);
 const withHosts = (url: string, ...ports: number[]) =>
@@ -38,9 +38,9 @@ test('a large backlog drains under a short statement_timeout, and no statement r
   const { relay, pool, database } = await startOutbox(async () => server);
   await pool.query(`CREATE EXTENSION pg_stat_statements;
     ${fill(200_000, `'held'`)}; ${fill(20_000, `'refused' || i`)};
-    UPDATE queen_outbox SET is_held = true, retry_at = 'infinity', error = CASE WHEN id = 1 OR id > 200000 THEN 'e' END;
+    UPDATE queen_outbox.queen_outbox SET is_held = true, retry_at = 'infinity', error = CASE WHEN id = 1 OR id > 200000 THEN 'e' END;
     ${fill(400_000)}`);
-  await pool.query('VACUUM queen_outbox');
+  await pool.query('VACUUM queen_outbox.queen_outbox');
   await pool.query(
     `SELECT pg_stat_statements_reset(); ALTER DATABASE d1 SET statement_timeout = 100`,
   );
@@ -62,12 +62,14 @@ test('a large backlog drains under a short statement_timeout, and no statement r
 test('a long snapshot does not slow reads down, and rows that commit late keep their place', async () => {
   const { relay, pool, connect, add, left, stored } = await startOutbox(postgres);
   const [snapshot, late] = [await connect(), await connect()];
-  await snapshot.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM queen_outbox');
+  await snapshot.query(
+    'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM queen_outbox.queen_outbox',
+  );
   await pool.query(
-    `INSERT INTO queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', '[]'), ('q', 'b', '1', null)`,
+    `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', '[]'), ('q', 'b', '1', null)`,
   );
   await pool.query(fill(400_000));
-  await pool.query(`DELETE FROM queen_outbox WHERE queue = 'b'`);
+  await pool.query(`DELETE FROM queen_outbox.queen_outbox WHERE queue = 'b'`);
   await late.query('BEGIN');
   await outbox.send(late, 'q', 'late', { partition: 'a' });
   await add('a', 'early');
@@ -83,7 +85,7 @@ test('a long snapshot does not slow reads down, and rows that commit late keep t
   await add('a', 'last');
   await left(2);
   await eventually('the floor', () => floor() > 400_000);
-  await pool.query('UPDATE queen_outbox SET headers = null, retry_at = null');
+  await pool.query('UPDATE queen_outbox.queen_outbox SET headers = null, retry_at = null');
   await add('b', 2);
   await left();
   expect([await stored(), await stored('b')]).toEqual([
@@ -91,7 +93,7 @@ test('a long snapshot does not slow reads down, and rows that commit late keep t
     [0, 1, 2],
   ]);
   await snapshot.query('COMMIT');
-  await pool.query('TRUNCATE queen_outbox RESTART IDENTITY');
+  await pool.query('TRUNCATE queen_outbox.queen_outbox RESTART IDENTITY');
   await add('c', 0);
   await left();
 });
@@ -121,7 +123,7 @@ test('a silent connection is replaced, and its gauges disappear meanwhile', asyn
 test('a statement that needs longer than the first timeout gets its time', async () => {
   const { relay, add, left, stored, pool } = await startOutbox(postgres);
   await pool.query(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(4); RETURN NULL; END';
-    CREATE TRIGGER slow AFTER DELETE ON queen_outbox EXECUTE FUNCTION slow()`);
+    CREATE TRIGGER slow AFTER DELETE ON queen_outbox.queen_outbox EXECUTE FUNCTION slow()`);
   await add('a', 0);
   await relay();
   await left();

@@ -16,7 +16,7 @@ import { startOutbox, test } from './fixture.ts';
 const PROGRAMS = join(import.meta.dirname, 'programs');
 
 const postgres = usePostgres();
-const outbox = new Outbox({ table: 'queen.outbox' });
+const outbox = new Outbox();
 let folder: string;
 
 beforeAll(() => {
@@ -79,7 +79,7 @@ test.each([
   expect(await stored()).toEqual([payload, 1, 2]);
 });
 
-test('drizzle-kit push leaves an outbox in a schema of its own alone', async () => {
+test('drizzle-kit push leaves the default outbox alone', async () => {
   const { database, pool } = await startOutbox(postgres, {
     install: (it) => it.query(outbox.schema),
   });

@@ -94,7 +94,7 @@ test.each(['before', 'after'])(
 test('a row that reuses the id of a sent one, as after a restore, is not lost', async () => {
   const { relay, add, left, stored, pool } = await start();
   for (const i of range(2)) {
-    await pool.query('TRUNCATE queen_outbox RESTART IDENTITY');
+    await pool.query('TRUNCATE queen_outbox.queen_outbox RESTART IDENTITY');
     await add('a', i);
     await using _ = await relay();
     await left();
@@ -119,7 +119,7 @@ test('a repeated transaction id is dropped, and takes no other row with it', asy
 
 test('repeats within a batch, and repeated jobs, count as duplicates', async () => {
   const { relay, left, pool } = await start();
-  await pool.query(`INSERT INTO queen_outbox (queue, payload, transaction_id, job)
+  await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, payload, transaction_id, job)
     VALUES ('d', '0', 't', null), ('d', '1', 't', null), ('j', '2', 'u', '{"id":"a"}'), ('j', '3', 'v', '{"id":"a"}')`);
   const running = await relay();
   await left();
@@ -129,26 +129,27 @@ test('repeats within a batch, and repeated jobs, count as duplicates', async () 
 
 test('a row that a policy keeps from being deleted is not sent again', async () => {
   const { relay, add, left, stored, pool, database, errors } = await start();
-  await pool.query(`CREATE ROLE confined LOGIN; GRANT ALL ON queen_outbox, queen_outbox_relay TO confined;
-    ALTER TABLE queen_outbox ENABLE ROW LEVEL SECURITY; CREATE POLICY reads ON queen_outbox FOR SELECT USING (true)`);
+  await pool.query(`CREATE ROLE confined LOGIN; GRANT USAGE ON SCHEMA queen_outbox TO confined;
+    GRANT ALL ON ALL TABLES IN SCHEMA queen_outbox TO confined;
+    ALTER TABLE queen_outbox.queen_outbox ENABLE ROW LEVEL SECURITY; CREATE POLICY reads ON queen_outbox.queen_outbox FOR SELECT USING (true)`);
   await add('a', 0);
   await relay(undefined, { database: database.replace('postgres@', 'confined@') });
   await eventually('an error or a repeat', async () => errors.length + (await stored()).length > 1);
-  await pool.query('CREATE POLICY writes ON queen_outbox USING (true)');
+  await pool.query('CREATE POLICY writes ON queen_outbox.queen_outbox USING (true)');
   await left();
   expect([await stored(), errors]).toEqual([[0], [expect.stringContaining('policy')]]);
 });
 
 test('a dropped table can be installed again', async () => {
   const { pool } = await start();
-  await pool.query('DROP TABLE queen_outbox');
+  await pool.query('DROP TABLE queen_outbox.queen_outbox');
   await outbox.install(pool);
   expect(await outbox.status(pool)).toMatchObject({ pending: 0 });
 });
 
 test('a run of refused rows costs about one request for each', async () => {
   const { relay, add, left, pool, broker } = await start();
-  await pool.query(`INSERT INTO queen_outbox (queue, partition, payload, headers)
+  await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, headers)
     SELECT 'q', generate_series(1, 200), '0', '[]'`);
   await add('a', 0);
   const requests = vi.spyOn(broker, 'fetch');
@@ -163,7 +164,7 @@ test('refused rows hold up only their partitions, are shown, and can be mended o
   });
   await queen.queue('secret').config({ encryptionEnabled: true }).create();
   await add('a', 'first', 'x'.repeat(300_000), ...range(1200));
-  await pool.query(`INSERT INTO queen_outbox (queue, partition, payload, headers)
+  await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, headers)
     VALUES ('q', 'b', '0', '{"it''s":1}'), ('secret', 'b', '0', null)`);
   await add('b', 1);
   const large = range(5).map((i) => String(i).repeat(150_000));
@@ -178,7 +179,7 @@ test('refused rows hold up only their partitions, are shown, and can be mended o
   );
   expect(errors).toEqual(Array(3).fill(expect.stringContaining('refused')));
   await pool.query(
-    'DELETE FROM queen_outbox WHERE id = 2; UPDATE queen_outbox SET headers = null WHERE error IS NOT NULL',
+    'DELETE FROM queen_outbox.queen_outbox WHERE id = 2; UPDATE queen_outbox.queen_outbox SET headers = null WHERE error IS NOT NULL',
   );
   await left(1);
   expect([await stored(), await stored('b')]).toEqual([
@@ -189,8 +190,8 @@ test('refused rows hold up only their partitions, are shown, and can be mended o
 
 test('a long line behind a refused row does not slow other partitions down', async () => {
   const { relay, add, left, pool } = await start();
-  await pool.query(`INSERT INTO queen_outbox (queue, payload, is_held) SELECT 'q', '0', true FROM generate_series(1, 50000);
-    UPDATE queen_outbox SET error = 'refused', retry_at = 'infinity' WHERE id = 1; ANALYZE queen_outbox`);
+  await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, payload, is_held) SELECT 'q', '0', true FROM generate_series(1, 50000);
+    UPDATE queen_outbox.queen_outbox SET error = 'refused', retry_at = 'infinity' WHERE id = 1; ANALYZE queen_outbox.queen_outbox`);
   await add('a', ...range(20_000));
   await relay();
   expect(await left(50_000)).toBe(true);
@@ -200,7 +201,7 @@ test('a queue that refuses thousands of partitions does not hold up another', as
   const { relay, add, left, pool, queen } = await start();
   await queen.queue('secret').config({ encryptionEnabled: true }).create();
   await pool.query(
-    `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'secret', generate_series(1, 5000), '0'`,
+    `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT 'secret', generate_series(1, 5000), '0'`,
   );
   await add('a', ...range(1500));
   await relay();
@@ -220,7 +221,7 @@ test('jobs keep their ids, their options and their order among messages, also wi
   }
   const last = await outbox.submit(client, 'other', 0, { dependsOn: ids });
   const delayed = await outbox.submit(client, 'other', 0, { delay: '1h' });
-  await pool.query(`INSERT INTO queen_outbox (queue, partition, payload, transaction_id, job)
+  await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, transaction_id, job)
     VALUES ('q', 'a', '6', 't', '{}'), ('q', 'a', '6', 't', '{}')`);
   await expect(outbox.sent(pool, last.id, { timeout: '20ms' })).rejects.toThrow(
     'still in the outbox',
@@ -345,7 +346,7 @@ test('every entity keeps its order through a frozen and a killed relay, and rest
         .query(
           `BEGIN;
         WITH changed AS (UPDATE entities SET count = count + 1 WHERE id = ${writer % 3} RETURNING *)
-        INSERT INTO queen_outbox (queue, partition, payload) SELECT 'q', id, to_json(count - 1) FROM changed;
+        INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT 'q', id, to_json(count - 1) FROM changed;
         SELECT pg_sleep(${(1 + ((i + writer) % 7)) / 100}); ${i % 5 === 0 ? 'ROLLBACK' : 'COMMIT'}`,
         )
         .catch(() => eventually('the database', () => pool.query('SELECT')));

@@ -90,7 +90,7 @@ export function addOutbox(program: Command, context: CliContext): void {
 function withTable(command: Command): Command {
   return command.option(
     '--table <name>',
-    'a name or schema.name (default: queen_outbox)',
+    'a name or schema.name (default: queen_outbox, in a schema of its own)',
     parseName,
   );
 }

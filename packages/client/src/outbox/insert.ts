@@ -1,9 +1,10 @@
-// Adds any number of rows in one statement with one parameter, which every driver can bind.
+// Adds any number of rows with one INSERT that has one parameter, which every driver can bind.
 
 import { invalidArgument, messageOf } from '../errors.ts';
 import type { MessageHeaders } from '../input/headers.ts';
 import type { Query } from './drivers.ts';
 import { isEncodingError, toAscii } from './sql.ts';
+import { locate } from './table.ts';
 import type { Table } from './table.ts';
 
 /** PostgreSQL's text cannot hold NUL, and the driver would replace an unpaired surrogate in silence. */
@@ -52,10 +53,11 @@ export async function insertRows(
     (await query(`SELECT 1 WHERE getdatabaseencoding() = 'EUC_JP'`)).length > 0
   )
     throw notInEncoding('EUC_JP has no U+00A6');
+  const target = await locate(table, query);
   try {
     // A function's rows are scanned in their order.
     await query(
-      `INSERT INTO ${table.rows} (queue, partition, transaction_id, payload, headers, job)
+      `INSERT INTO ${target.rows} (queue, partition, transaction_id, payload, headers, job)
        SELECT queue, partition, "transactionId", payload::json, headers, job FROM json_to_recordset(${list.includes(ESCAPE) ? UNESCAPED : '$1::text'}::json)
          AS r (queue text, partition text, "transactionId" text, payload text, headers jsonb, job jsonb)`,
       list,

@@ -20,7 +20,14 @@ import { startRelay } from './relay.ts';
 import type { Relay, RelayOptions } from './relay.ts';
 import { readStatus } from './status.ts';
 import type { OutboxStatus } from './status.ts';
-import { installationOf, PRIORITY_HEADER, schemaOf, tableNamed, upgradeTable } from './table.ts';
+import {
+  installationOf,
+  locate,
+  PRIORITY_HEADER,
+  schemaOf,
+  tableNamed,
+  upgradeTable,
+} from './table.ts';
 import type { Table } from './table.ts';
 import { prismaOptionsOf } from './url.ts';
 
@@ -39,7 +46,7 @@ const SUBMIT_OPTIONS = [
 ];
 
 export interface OutboxOptions {
-  /** A name or `schema.name`. Default: `queen_outbox`. */
+  /** A name or `schema.name`. Default: `queen_outbox` in a schema of its own, or where it already exists. */
   readonly table?: string | undefined;
   /** The module `@opentelemetry/api`. Each row then carries the trace context in which it was added. */
   readonly openTelemetry?: OpenTelemetryApi | undefined;
@@ -75,13 +82,13 @@ type Submitted = { readonly id: string };
  * await client.query('COMMIT');
  */
 export class Outbox {
-  readonly #name: string;
+  readonly #name: string | undefined;
   readonly #table: Table;
   readonly #telemetry: Telemetry | undefined;
 
   constructor(options: OutboxOptions = {}) {
     knownKeys('Outbox', options, ['table', 'openTelemetry']);
-    this.#name = options.table ?? 'queen_outbox';
+    this.#name = options.table ?? undefined;
     this.#table = tableNamed(this.#name);
     this.#telemetry = options.openTelemetry && new Telemetry(options.openTelemetry, []);
   }
@@ -94,7 +101,7 @@ export class Outbox {
   /** Creates the tables unless they exist. Every process may call it at its start, with a pool, a connection or a URL. */
   async install(database: AnyDatabase | string): Promise<void> {
     const table = this.#tableIn(database);
-    await withQuery(database, (query) => query(installationOf(table)));
+    await withQuery(database, async (query) => query(installationOf(await locate(table, query))));
   }
 
   /**
@@ -104,10 +111,14 @@ export class Outbox {
   async upgrade(database: string | object): Promise<void> {
     checkOwnDatabase(database);
     const table = this.#tableIn(database);
-    await withConnection(database, (it) => upgradeTable(it, table), { query_timeout: 0 });
+    await withConnection(
+      database,
+      async (it) => upgradeTable(it, await locate(table, queryOf(it))),
+      { query_timeout: 0 },
+    );
   }
 
-  /** Adds messages in their order, with one statement. */
+  /** Adds messages in their order, with one `INSERT`. */
   send(connection: AnyDatabase, messages: readonly OutboxRow<OutboxSendOptions>[]): Promise<Sent[]>;
   /** Adds a message to the open transaction of `connection`. Rejects with `invalid_argument` or the database's error. */
   send(
@@ -126,7 +137,7 @@ export class Outbox {
     return Array.isArray(input[0]) ? sent : sent[0]!;
   }
 
-  /** Adds jobs in their order, with one statement. */
+  /** Adds jobs in their order, with one `INSERT`. */
   submit(
     connection: AnyDatabase,
     jobs: readonly OutboxRow<OutboxSubmitOptions>[],
@@ -162,7 +173,8 @@ export class Outbox {
   ): Promise<void> {
     checkOptions('sent()', options, ['timeout']);
     const endMs = SYSTEM_TIMERS.now() + durationMs('timeout', options.timeout ?? '30s');
-    const sql = `SELECT error FROM ${this.#table.rows} WHERE job IS NOT NULL AND job ->> 'id' = $1`;
+    const table = await locate(this.#table, queryOf(database));
+    const sql = `SELECT error FROM ${table.rows} WHERE job IS NOT NULL AND job ->> 'id' = $1`;
     for (let tries = 1; ; tries += 1) {
       const rows = await queryOf(database)(sql, nonEmpty('the job id', jobId));
       const [row] = rows as { error: string | null }[];
@@ -181,7 +193,7 @@ export class Outbox {
   /** Counts the rows that wait, and lists the first that the broker has refused. */
   async status(database: AnyDatabase | string): Promise<OutboxStatus> {
     const table = this.#tableIn(database);
-    return withQuery(database, (query) => readStatus(query, table));
+    return withQuery(database, async (query) => readStatus(query, await locate(table, query)));
   }
 
   /** Starts a relay. It rejects if it cannot use the database now, and outlasts every later outage. */

@@ -15,6 +15,7 @@ import { literal, toAscii } from './sql.ts';
 import { metricsText, readStatus } from './status.ts';
 import type { OutboxStatus } from './status.ts';
 import { LEASE_SECONDS, Store } from './store.ts';
+import { locate, tableNamed } from './table.ts';
 import type { Table } from './table.ts';
 import { prismaOptionsOf } from './url.ts';
 
@@ -85,6 +86,8 @@ class RelayLoop implements Relay {
   readonly #timeout = new StatementTimeout();
   readonly #counts = { sent: 0, duplicates: 0, failures: 0 };
   readonly #closing = new AbortController();
+  /** Where the latest connection has found it. */
+  #table: Table;
   #wake = new AbortController();
   #database: { readonly session: Session; readonly store: Store } | undefined;
   /** Set while it has the lease. */
@@ -101,6 +104,7 @@ class RelayLoop implements Relay {
   constructor(client: Attachment, settings: Settings) {
     this.#client = client;
     this.#settings = settings;
+    this.#table = settings.table;
     this.#name = toAscii(newWorkerId(client.connection));
     this.#connector = new Connector(settings.database);
   }
@@ -193,17 +197,18 @@ class RelayLoop implements Relay {
     this.#log(
       isError ? 'error' : 'warn',
       'another relay has sent rows of this outbox meanwhile. If that repeats, a copy of the database uses the same broker, ' +
-        `and messages can be sent twice: stop the copy's relays, and run "UPDATE ${this.#settings.table.relay} SET outbox_id = gen_random_uuid()" in the copy`,
+        `and messages can be sent twice: stop the copy's relays, and run "UPDATE ${this.#table.relay} SET outbox_id = gen_random_uuid()" in the copy`,
     );
   }
 
-  /** Writers do not know the URL's `schema`, so they may use a table of the same name in the search path. */
+  /** Writers that do not know the URL's `schema`, or name no schema, may use a table of the same name in the search path. */
   async #reportOtherTable(): Promise<void> {
-    const { table, database } = this.#settings;
-    if (prismaOptionsOf(database).schema === undefined) return;
+    const [table, { table: named, database }] = [this.#table, this.#settings];
+    if (named.home === undefined && prismaOptionsOf(database).schema === undefined) return;
+    const ofWriters = named.home === undefined ? 'NULL' : tableNamed(undefined).home;
     const [other] = await this.#database!.session.run<{ schema: string }>(`
       SELECT relnamespace::regnamespace::text AS schema FROM pg_class
-      WHERE oid = to_regclass('"${table.name}"') AND oid <> ${literal(table.rows)}::regclass`);
+      WHERE relname = '${table.name}' AND (pg_table_is_visible(oid) OR relnamespace = to_regnamespace(quote_ident(${ofWriters}))) AND oid <> ${literal(table.rows)}::regclass`);
     if (other === undefined) return;
     const name = `${other.schema}.${table.name}`;
     this.#log(
@@ -244,7 +249,13 @@ class RelayLoop implements Relay {
     for (const event of ['notification', 'error'] as const)
       postgres.on(event, () => this.#wake.abort());
     const session = new Session(postgres, this.#timeout);
-    this.#database = { session, store: new Store(session, this.#settings.table, this.#name) };
+    this.#table = await locate(this.#settings.table, (sql) => session.run(sql)).catch(
+      (error: unknown) => {
+        session.close();
+        throw error;
+      },
+    );
+    this.#database = { session, store: new Store(session, this.#table, this.#name) };
   }
 
   /** Only the sender listens, because every commit that notifies wakes every connection that listens. */

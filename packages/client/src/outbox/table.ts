@@ -1,11 +1,15 @@
 // The outbox's tables: their names, and the SQL that creates and upgrades them.
 
 import { invalidArgument } from '../errors.ts';
+import type { Query } from './drivers.ts';
 import type { PostgresClient } from './postgres.ts';
 import { literal } from './sql.ts';
 
 /** PostgreSQL cuts names at 63 bytes, and the table's gets suffixes. */
 const TABLE_NAME = /^(?:([a-z_][a-z0-9_]{0,62})\.)?([a-z_][a-z0-9_]{0,49})$/;
+
+/** The default table, and the start of the name of its own schema. */
+const DEFAULT_NAME = 'queen_outbox';
 
 /** `install()` blocks writers while it indexes a table of 0.5.0, so it does that only up to this size. */
 const SMALL_TABLE_BYTES = 4 << 20;
@@ -23,10 +27,13 @@ export interface Table {
   readonly notify: string;
   /** The index by queue and partition, which tables of 0.5.0 lack. */
   readonly turns: string;
+  /** Only until {@link locate} has found the default table: SQL for the name of its schema. */
+  readonly home?: string;
 }
 
 /** A name without a schema is in `defaultSchema`, or else in the search path. Throws `invalid_argument`. */
-export function tableNamed(text: string, defaultSchema?: string): Table {
+export function tableNamed(text: string | undefined, defaultSchema?: string): Table {
+  if (text === undefined) return { ...tableNamed(DEFAULT_NAME), home: homeOf(defaultSchema) };
   const [, schemaName = defaultSchema, name] =
     (typeof text === 'string' && TABLE_NAME.exec(text)) || [];
   if (name === undefined)
@@ -40,6 +47,28 @@ export function tableNamed(text: string, defaultSchema?: string): Table {
     quoted('_turns'),
   ];
   return { name, schema, rows, relay, notify, turns };
+}
+
+/**
+ * The default table is outside the application's schema, where migration tools would drop it. Applications that share a
+ * database keep separate outboxes: each schema has its own. A table that exists in the application's schema stays in use.
+ */
+function homeOf(schema: string | undefined): string {
+  const path = schema === undefined ? 'current_schemas(false)' : `ARRAY[${literal(schema)}::name]`;
+  const own = (of: string): string =>
+    `('${DEFAULT_NAME}' || coalesce('_' || nullif(${of}, 'public'), ''))::name`;
+  return `coalesce((
+    SELECT home FROM unnest(${path}) WITH ORDINALITY AS path (app, i),
+      unnest(ARRAY[${own('app')}, app]) WITH ORDINALITY AS homes (home, j)
+    WHERE EXISTS (SELECT FROM pg_class WHERE relname = '${DEFAULT_NAME}' AND relnamespace = to_regnamespace(quote_ident(home)))
+    ORDER BY i, j LIMIT 1), ${own(`(${path})[1]`)})::text`;
+}
+
+/** Finds where the default table is, or belongs. The answer is not kept: the next call may have another database or search path. */
+export async function locate(table: Table, query: Query): Promise<Table> {
+  if (table.home === undefined) return table;
+  const [row] = await query(`SELECT ${table.home} AS home`);
+  return tableNamed(table.name, (row as { home: string }).home);
 }
 
 /** SQL for: the table has the index {@link Table.turns}, and that is complete. */
@@ -60,6 +89,19 @@ function schemaCreation({ schema }: Table): string {
 
 /** The SQL for a migration tool. */
 export function schemaOf(table: Table): string {
+  if (table.home !== undefined)
+    return `DO $outbox$
+DECLARE
+  previous_path text := current_setting('search_path');
+  outbox_schema text := quote_ident(${table.home});
+BEGIN
+IF to_regnamespace(outbox_schema) IS NULL THEN EXECUTE 'CREATE SCHEMA ' || outbox_schema; END IF;
+PERFORM set_config('search_path', outbox_schema, true);
+
+${tablesOf(table)}
+PERFORM set_config('search_path', previous_path, true);
+END $outbox$;
+`;
   const creation = schemaCreation(table);
   return `${creation && `DO $$ BEGIN ${creation} END $$;\n\n`}${tablesOf(table)}`;
 }
@@ -114,9 +156,12 @@ CREATE TRIGGER wake_relay AFTER INSERT ON ${rows} EXECUTE FUNCTION ${notify}();
  */
 export function installationOf(table: Table): string {
   const rows = `to_regclass(${literal(table.rows)})`;
+  const refusal = `this role may not create the schema ${table.schema}: let the database's owner run CREATE SCHEMA ${table.schema} AUTHORIZATION `;
   return `DO ${literal(`DECLARE timeout text := current_setting('lock_timeout'); BEGIN
   IF ${rows} IS NULL THEN
-    BEGIN ${schemaCreation(table)} EXCEPTION WHEN duplicate_schema OR unique_violation THEN END;
+    BEGIN ${schemaCreation(table)} EXCEPTION WHEN duplicate_schema OR unique_violation THEN
+    WHEN insufficient_privilege THEN RAISE insufficient_privilege USING MESSAGE = ${literal(refusal)} || quote_ident(current_user);
+    END;
     BEGIN ${tablesOf(table)}
     EXCEPTION WHEN duplicate_table OR duplicate_object OR unique_violation THEN
       IF ${rows} IS NULL THEN RAISE; END IF;

@@ -37,7 +37,9 @@ test.runIf(USES_POSTGRES)('the relay follows a switch, and does not go back', as
   });
   await expect.poll(() => log, { timeout: 10_000 }).toContain('The relay is running');
   const send = async (payload: number) => {
-    await pool.query(`INSERT INTO queen_outbox (queue, payload) VALUES ('q', $1)`, [payload]);
+    await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, payload) VALUES ('q', $1)`, [
+      payload,
+    ]);
     await eventually('no rows', async () => (await outbox.status(pool)).pending === 0, WAIT_MS);
   };
 
