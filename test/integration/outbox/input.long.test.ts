@@ -31,7 +31,9 @@ test('a list of rows is one INSERT, and keeps its order', async () => {
   await expect(outbox.send({ query }, [{ ...rows[0]!, urgency: 1 } as never])).rejects.toThrow(
     'no option',
   );
+  await client.query('BEGIN');
   await new Outbox({ table: 'queen_outbox.queen_outbox' }).send({ query }, 'other', 1);
+  await client.query('ROLLBACK');
   expect([query.mock.calls.map(([text]) => text.slice(0, 6)), sent.length, sent[300]]).toEqual([
     ['SELECT', 'INSERT', 'SELECT', 'INSERT', 'INSERT'],
     301,
