@@ -85,8 +85,11 @@ export async function readContents(client: HttpClient): Promise<Read[]> {
     });
     await read('fetch', { entries });
   }
-  const groups = await read<{ name: string; queueName: string }[]>('consumer-groups');
-  for (const name of new Set(groups.map((group) => group.name))) {
+  const groups =
+    await read<{ name: string; queueName: string; members: number }[]>('consumer-groups');
+  for (const name of new Set(
+    groups.filter((group) => group.members > 0).map((group) => group.name),
+  )) {
     await read(`consumer-groups/${name}`);
     await read('consumer-groups/positions', { consumerGroup: name });
   }

@@ -26,10 +26,27 @@ export async function expectResponses(client: HttpClient, reads: readonly Read[]
   await eventually('the node to catch up', () => send(client, barrier), 60_000);
   for (const read of reads) {
     const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
-    const response = await send(client, read);
+    let response = await send(client, read);
+    if (read.path === '/api/v1/consumer-groups') response = withoutUnread(response, read.response);
     if (!includes(response, read.response))
       expect.soft(response, request).toMatchObject(read.response as object);
   }
+}
+
+/**
+ * Releases up to 0.6.0 list no group without a cursor, and leave unread partitions out of a group's lag, so it may have
+ * grown. The lag of each cursor is recorded too, and must be the same.
+ */
+function withoutUnread(rows, recorded) {
+  return rows.flatMap((row) => {
+    const old = recorded.find((it) => it.name === row.name && it.queueName === row.queueName);
+    if (old === undefined) return row.partitionCursors === 0 ? [] : row;
+    const { totalLag, partitionsWithLag } = old;
+    const hasGrown = !old.totals || old.totals.pending !== totalLag;
+    return row.totals && hasGrown && row.totalLag >= totalLag
+      ? { ...row, totalLag, partitionsWithLag }
+      : row;
+  });
 }
 
 /** What `toMatchObject` decides for JSON. That takes far longer, so it only describes a difference. */

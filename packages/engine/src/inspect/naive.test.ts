@@ -135,6 +135,8 @@ interface Cursor {
 class Facts {
   readonly messages: Message[] = [];
   readonly cursors: Cursor[] = [];
+  /** Stand-ins at offset 0 for the cursors that subscribed groups lack. */
+  readonly starts: Cursor[] = [];
   /** Partitions where a registered named group has no cursor. */
   readonly #unread = new Set<number>();
   readonly #driver: EngineDriver;
@@ -187,12 +189,12 @@ class Facts {
       const cursor = state.cursors.find(row, group.number);
       const isSubscribed = group.isRegistered && group.name !== QUEUE_MODE_GROUP;
       if (cursor === 0 && isSubscribed) this.#unread.add(number);
+      const place = { queue: queue.name, partition, number, group: group.name };
+      if (cursor === 0 && group.isRegistered)
+        this.starts.push({ ...place, next: 0, isLeased: false, leasedTo: 0 });
       if (cursor === 0) continue;
       this.cursors.push({
-        queue: queue.name,
-        partition,
-        number,
-        group: group.name,
+        ...place,
         next: state.cursors.next.get(cursor),
         isLeased: state.cursors.deliveries.leaseExpiresUs.get(cursor) > nowUs,
         leasedTo: state.cursors.deliveries.leaseToExclusive.get(cursor),
@@ -249,6 +251,7 @@ describe.each(SEEDS)('on the random state %i', (seed) => {
         total: own.length,
         pending: pending - processing,
         processing,
+        completed: own.filter((it) => it.status === 'completed').length,
       });
       const detail = completed(readQueueDetail(view(), queue.name, ALL));
       expect(detail?.totals).toMatchObject({ total: own.length, pending, processing });
@@ -258,6 +261,8 @@ describe.each(SEEDS)('on the random state %i', (seed) => {
           total: own.filter((it) => it.number === partition.number).length,
           pending: facts.pendingIn(partition.number),
           processing: facts.processingIn(partition.number),
+          completed: own.filter((it) => it.number === partition.number && it.status === 'completed')
+            .length,
         });
       }
       const names = detail?.partitions.map(({ name }) => name) ?? [];
@@ -313,15 +318,16 @@ describe.each(SEEDS)('on the random state %i', (seed) => {
 
   test('groups, their cursors and positions are those of the cursors', () => {
     const groups = completed(readGroups(view()));
-    const keys = new Set(facts.cursors.map(({ group, queue }) => `${group} ${queue}`));
+    const keys = new Set(
+      [...facts.cursors, ...facts.starts].map(({ group, queue }) => `${group} ${queue}`),
+    );
     expect(groups.map(({ group, queue }) => `${group} ${queue}`)).toEqual([...keys].toSorted());
     const lagOf = ({ number, next }: Cursor): number =>
       facts.messages.filter((it) => it.number === number && it.offset >= next).length;
     for (const group of groups) {
-      const own = facts.cursors.filter(
-        (it) => it.group === group.group && it.queue === group.queue,
-      );
-      const lags = own.map(lagOf);
+      const isOwn = (it) => it.group === group.group && it.queue === group.queue;
+      const own = facts.cursors.filter(isOwn);
+      const lags = [...own, ...facts.starts.filter(isOwn)].map(lagOf);
       expect(group.cursors).toBe(own.length);
       expect(group.partitionsWithLag).toBe(lags.filter((lag) => lag > 0).length);
       expect(group.totalLag).toBe(lags.reduce((sum, lag) => sum + lag, 0));
@@ -356,7 +362,7 @@ describe.each(SEEDS)('on the random state %i', (seed) => {
           .filter((it) => it.number === cursor.number && it.offset >= cursor.next)
           .map(({ createdUs }) => createdUs),
       );
-    const expected = facts.cursors
+    const expected = [...facts.cursors, ...facts.starts]
       .map(oldestOf)
       .filter((us) => us < chaos.driver.nowUs - 30_000_000)
       .sort((a, b) => a - b);

@@ -236,8 +236,8 @@ function checkCursors(view: EngineView, group: GroupState, all: readonly Aged[])
   const { cursors } = view.state;
   const [listed] = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
   const own = all.filter(({ row }) => cursors.find(row, group.number) !== 0);
-  if (own.length === 0 && listed === undefined) return;
-  const counted = sumOf(own);
+  if (!isReading(group) && listed === undefined) return;
+  const counted = sumOf(all);
   const oldestUs = counted['oldestUs']!;
   const expected = {
     cursors: own.length,
@@ -248,11 +248,6 @@ function checkCursors(view: EngineView, group: GroupState, all: readonly Aged[])
   };
   const name = group.name === QUEUE_MODE_GROUP ? 'queue mode' : group.name;
   expectFields(listed ?? {}, expected, `listing of ${name} in ${group.queue.name}`);
-  expectFields(
-    { pending: listed!.totals?.pending ?? listed!.totalLag },
-    { pending: sum(all, (it) => it.pending) },
-    `listed backlog of ${name} in ${group.queue.name}`,
-  );
 }
 
 function checkDepth(view: EngineView, queue: QueueState, group: string | undefined): void {

@@ -80,6 +80,12 @@ export class Recorder {
     return this.#cancelTimer === undefined ? this.#sample(0) : this.drainActivity();
   }
 
+  /** How fast each counter of this process grew between the last two samples. */
+  rates(): ProcessHistory['perSecond'] {
+    if (this.#cancelTimer === undefined) this.process.sample(this.#intervalMs(), 0);
+    return this.process.perSecond;
+  }
+
   /** Moves what the broker has counted into the history and the totals, and forgets deleted tenants. */
   async drainActivity(): Promise<void> {
     const { clock, telemetry } = this.#parts;

@@ -79,6 +79,12 @@ export function countByCursors(
   return { total, pending, leased, from, next };
 }
 
+/** Dead letters, and the retained messages that are settled and have one. */
+export interface DeadLetterCounts {
+  readonly letters: number;
+  readonly messages: number;
+}
+
 /** Sums over partitions. */
 export class CountsSum {
   total = 0;
@@ -95,16 +101,16 @@ export class CountsSum {
   }
 
   /** The sums with the dead-letter count; `pending` still includes what is leased. */
-  withLeased(deadLetter: number): MessageCounts {
+  withLeased({ letters: deadLetter, messages }: DeadLetterCounts): MessageCounts {
     const { total, pending, processing } = this;
-    const completed = Math.max(0, total - pending - deadLetter);
+    const completed = Math.max(0, total - pending - messages);
     const counts = { total, pending, processing, completed, deadLetter };
     return this.#isLowerBound ? { ...counts, pendingIsLowerBound: true } : counts;
   }
 
   /** The sums with the dead-letter count; `pending` excludes what is leased. */
-  withoutLeased(deadLetter: number): MessageCounts {
-    const counts = this.withLeased(deadLetter);
+  withoutLeased(deadLetters: DeadLetterCounts): MessageCounts {
+    const counts = this.withLeased(deadLetters);
     return { ...counts, pending: counts.pending - counts.processing };
   }
 }

@@ -2,14 +2,16 @@
 
 import type { Id128, RequestId, SubscriptionStart } from '@queen-ts/protocol';
 import { SUBSCRIPTION_START } from '@queen-ts/protocol';
+import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { queuesOfGroup } from '../../messaging/groups/queries.ts';
 import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import { memoryOf } from '../../messaging/requests/repeats.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
+import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
 import { eachPartition, lagSeconds, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { ageSeconds, cursorLag, findOldestUs, unreadLag } from '../totals/lag.ts';
+import { findOldestUs, unreadLag } from '../totals/lag.ts';
 import { readGroupLag, readGroupTotals } from '../totals/queries.ts';
 import type { GroupTotals } from '../totals/queries.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
@@ -31,7 +33,7 @@ export interface GroupView {
   readonly queue: string;
   readonly cursors: number;
   readonly partitionsWithLag: number;
-  /** Messages that are retained and not acked, over all cursors. */
+  /** Messages that are retained and not acked, also in the partitions that it has not read. */
   readonly totalLag: number;
   /** Age of the oldest unacked message. */
   readonly maxLagSeconds: number;
@@ -56,11 +58,11 @@ export interface GroupFilter {
   /** Most rows; absent means all. */
   readonly limit?: number | undefined;
   readonly offset?: number | undefined;
-  /** Whether the rows have `totals`, and registered or pop-mode groups are listed without a cursor. */
+  /** Whether the rows have `totals`. */
   readonly withTotals?: boolean;
 }
 
-/** Lists groups with a cursor, by group, then queue. */
+/** Lists the groups that are subscribed, are configured or have a cursor, by group, then queue. */
 export function* readGroups(
   view: EngineView,
   filter: GroupFilter = {},
@@ -77,7 +79,7 @@ export function* readGroups(
     for (const group of queue.groups) {
       const hasMode = group.isPopMode || Object.keys(group.consumption.options).length > 0;
       const isSetUp = group.isRegistered || hasMode || view.state.flow.groups.has(group);
-      const isListed = group.cursors > 0 || ((queue.isHidden || withTotals) && isSetUp);
+      const isListed = group.cursors > 0 || isSetUp;
       if (isListed && (name === '' || group.name === name)) page.offer(group);
     }
     if (view.spend(2 + queue.groups.length * 8)) yield;
@@ -86,18 +88,17 @@ export function* readGroups(
   for (const group of (yield* page.drain(view)).slice(offset)) {
     const hasUnread = (yield* findOldestUs(view, unreadLag(view, group))) !== Infinity;
     const totals = withTotals || hasUnread ? yield* readGroupTotals(view, group) : undefined;
-    const { lagWithoutParentsSeconds } = totals ?? (yield* readGroupLag(view, group));
-    const oldestUs = yield* findOldestUs(view, cursorLag(view, group));
+    const lag = totals ?? (yield* readGroupLag(view, group));
     if (group.queue.isDeleted) continue;
     const { mode, fromUs, registeredUs, tally } = group;
     views.push({
       group: group.name,
       queue: group.queue.name,
       cursors: group.cursors,
-      partitionsWithLag: tally.lagging.size,
-      totalLag: tally.pending,
-      maxLagSeconds: ageSeconds(view, oldestUs),
-      lagWithoutParentsSeconds,
+      partitionsWithLag: totals?.partitionsWithLag ?? tally.lagging.size,
+      totalLag: totals?.pending ?? tally.pending,
+      maxLagSeconds: lag.lagSeconds,
+      lagWithoutParentsSeconds: lag.lagWithoutParentsSeconds,
       hasConsumed: tally.advancedCursors > 0,
       subscription: group.isRegistered
         ? { mode, fromUs: mode === SUBSCRIPTION_START.ALL ? 0 : fromUs, registeredUs }
@@ -189,7 +190,7 @@ export interface LaggingCursor extends CursorView {
   readonly oldestUs: number;
 }
 
-/** Lists the cursors that lag by more than `minSeconds`, longest lag first. */
+/** Lists where groups lag by more than `minSeconds`, also in partitions that they have not read. The longest lag is first. */
 export function* readLagging(
   view: EngineView,
   filter: { readonly minSeconds: number; readonly limit: number },
@@ -203,7 +204,7 @@ export function* readLagging(
   for (const queue of yield* consumedQueues(view)) {
     yield* eachPartition(view, queue, (row) => {
       for (const group of queue.groups) {
-        const cursor = cursorOf(view, row, group);
+        const cursor = cursorOf(view, row, group) ?? unreadOf(view, row, group);
         if (cursor === undefined || cursor.lag === 0) continue;
         const seconds = lagSeconds(view, row, cursor.from);
         const createdUs = view.nowUs - Math.round(seconds * 1_000_000);
@@ -240,6 +241,14 @@ function cursorOf(view: EngineView, row: number, group: GroupState): Cursor | un
   const { next, from, pending, processing } = countUnsettled(view, { row, cursorRow, group });
   const isLeased = group.isPopMode ? processing > 0 : cursors.isLeased(cursorRow, view.nowUs);
   return { row, cursorRow, next, from, lag: pending, isLeased };
+}
+
+/** Where a subscribed group will start in a partition without its cursor. */
+function unreadOf({ state }: EngineView, row: number, group: GroupState): Cursor | undefined {
+  if (!group.isRegistered) return undefined;
+  const from = seedOfGroup(state, group, row);
+  const lag = countWithoutCursor(state, row, from);
+  return { row, cursorRow: 0, next: from, from, lag, isLeased: false };
 }
 
 function viewOf(

@@ -8,6 +8,7 @@ import { countQueue, isOnlyWatched, knownCounts, NOTHING_PENDING } from '../tota
 import { knownLagSeconds } from '../totals/lag.ts';
 import { lagOf, readQueueLag } from '../totals/queries.ts';
 import { CountsSum } from './counts.ts';
+import { countQueueDeadLetters } from './dead-letter-counts.ts';
 import type { QueueFilter, QueueLane, QueueList, QueueSort, QueueView } from './queue-view.ts';
 import { routeViewOf } from '../routing/route-view.ts';
 
@@ -27,7 +28,7 @@ export function* readQueues(view: EngineView, filter: QueueFilter): Read<QueueLi
 
 /** Like {@link readQueues}, with the number of matching queues. */
 export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<QueuePage<QueueView>> {
-  const { rows: queues, total } = yield* select(view, filter);
+  const { rows: queues, total: queueCount } = yield* select(view, filter);
   const rows: QueueView[] = [];
   for (const queue of queues) {
     const isWatched = isOnlyWatched(queue);
@@ -37,9 +38,11 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
     const { partitions, ...counts } = isWatched
       ? NOTHING_PENDING
       : (knownCounts(view, queue) ?? (yield* countQueue(view, queue)));
+    const total = queue.retainedMessages;
+    const deadLetters = yield* countQueueDeadLetters(view, queue);
     if (queue.isDeleted) continue;
     const sum = new CountsSum();
-    sum.add({ total: queue.retainedMessages, ...counts });
+    sum.add({ total, ...counts });
     const { id, name, createdUs, options } = queue;
     const route = routeViewOf(view, queue);
     rows.push({
@@ -49,7 +52,7 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
       partitions: queue.partitions.count,
       options,
       segments: queue.retainedBlocks,
-      messages: sum.withoutLeased(queue.allDeadLetters),
+      messages: sum.withoutLeased(deadLetters),
       ...(route && { route }),
       retainedBytes: queue.retainedBytes,
       ...(lag && { lag: { ...lag, partitions, groups: countReaders(queue) } }),
@@ -57,7 +60,7 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
     view.keep(OPTIONS_BYTES + name.length + options.namespace.length + options.task.length);
     if (view.spend(16)) yield;
   }
-  return { rows, total };
+  return { rows, total: queueCount };
 }
 
 /** Lists queues without counts, by default newest first. */

@@ -2,12 +2,12 @@
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
-import { eachDeadLetter, sameNameRow } from '../../state/view.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
 import { routedEnd } from '../messages/group-progress.ts';
 import { countQueue, countWithFiltered } from '../totals/backlog.ts';
 import { CountsSum } from './counts.ts';
-import type { MessageCounts } from './counts.ts';
+import type { DeadLetterCounts, MessageCounts } from './counts.ts';
+import { countPartitionDeadLetters, countQueueDeadLetters } from './dead-letter-counts.ts';
 import { pageByName } from './name-page.ts';
 import { countUnread, routeViewOf } from '../routing/route-view.ts';
 import type { RouteView } from '../routing/route-view.ts';
@@ -59,6 +59,7 @@ export function* readQueueDetail(
   if (queue === undefined) return undefined;
   const partitions = yield* readPartitionViews(view, queue, yield* pageByName(view, queue, page));
   const unreadPartitions = yield* countUnread(view, queue);
+  const deadLetters = yield* countQueueDeadLetters(view, queue);
   const sum = new CountsSum();
   sum.add({ ...(yield* countQueue(view, queue)), total: queue.retainedMessages });
   const route = routeViewOf(view, queue);
@@ -71,7 +72,7 @@ export function* readQueueDetail(
     partitions,
     partitionCount: queue.partitions.count,
     segments: queue.retainedBlocks,
-    totals: sum.withLeased(queue.allDeadLetters),
+    totals: sum.withLeased(deadLetters),
     ...(route && { route: unreadPartitions > 0 ? { ...route, unreadPartitions } : route }),
     retainedBytes: queue.retainedBytes,
     ...(queue.laneCount > 0 && { laneBytes: queue.laneBytes, topicConfigs: queue.topicConfigs }),
@@ -86,8 +87,8 @@ export function* readPartitionViews(
 ): Read<PartitionView[]> {
   const partitions: PartitionView[] = [];
   for (const number of numbers) {
-    const deadLetter = yield* countDeadLetters(view, queue, number);
-    const partition = viewOf(view, queue, number, deadLetter);
+    const deadLetters = yield* countPartitionDeadLetters(view, queue, number);
+    const partition = viewOf(view, queue, number, deadLetters);
     if (partition !== undefined) partitions.push(partition);
     view.keep(partition?.name.length ?? 0);
     if (view.spend(16 + queue.groups.length * 4)) yield;
@@ -121,27 +122,11 @@ export function* readQueueSizes(
   return sizes;
 }
 
-/** Dead letters of one partition, with those of filtered groups. */
-function* countDeadLetters(view: EngineView, queue: QueueState, partition: number): Read<number> {
-  const { numbers, number } = view.state.partitions;
-  let count = 0;
-  for (const owner of queue.withHidden) {
-    const source = numbers.get(partition);
-    const row = source === 0 || owner.deadLetters === 0 ? 0 : sameNameRow(view, owner, source);
-    if (row === 0) continue;
-    for (const letter of eachDeadLetter(view, number.get(row))) {
-      if (letter === undefined) yield;
-      else count += 1;
-    }
-  }
-  return count;
-}
-
 function viewOf(
   view: EngineView,
   queue: QueueState,
   number: number,
-  deadLetter: number,
+  deadLetters: DeadLetterCounts,
 ): PartitionView | undefined {
   const { partitions, blocks } = view.state;
   const row = partitions.numbers.get(number);
@@ -158,7 +143,7 @@ function viewOf(
     number,
     name: partitions.names.nameText(row),
     createdUs: partitions.createdUs.get(row),
-    messages: sum.withLeased(deadLetter),
+    messages: sum.withLeased(deadLetters),
     totalConsumed: counts.next,
     activeUs: partitions.activeUs.get(row),
     oldestMessageUs: tails.oldestUs(row),

@@ -15,6 +15,7 @@ import { knownLagSeconds } from '../totals/lag.ts';
 import { readQueueLag } from '../totals/queries.ts';
 import { CountsSum } from './counts.ts';
 import type { MessageCounts } from './counts.ts';
+import { countQueueDeadLetters } from './dead-letter-counts.ts';
 
 /** Counts of the queues with one label. */
 export interface LabelRollup {
@@ -49,7 +50,10 @@ export function* readLabels(
   }
   return [...rollups]
     .map(([name, { queues, partitions, sum }]) => {
-      const { total, pending, pendingIsLowerBound } = sum.withoutLeased(0);
+      const { total, pending, pendingIsLowerBound } = sum.withoutLeased({
+        letters: 0,
+        messages: 0,
+      });
       return { label: name, queues, partitions, total, pending, pendingIsLowerBound };
     })
     .sort((a, b) => (a.label < b.label ? -1 : 1));
@@ -84,11 +88,15 @@ export function* readOverview(view: EngineView): Read<Overview> {
   const offsets: number[] = [];
   let queues = 0;
   let partitions = 0;
-  let deadLetters = 0;
+  const deadLetters = { letters: 0, messages: 0 };
   for (const queue of yield* visibleQueues(view)) {
     queues += 1;
     partitions += queue.partitions.count;
-    deadLetters += queue.allDeadLetters;
+    if (queue.allDeadLetters > 0) {
+      const { letters, messages } = yield* countQueueDeadLetters(view, queue);
+      deadLetters.letters += letters;
+      deadLetters.messages += messages;
+    }
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
     const counts = expectsNoWorker(view, queue)

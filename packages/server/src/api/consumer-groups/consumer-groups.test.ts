@@ -25,6 +25,7 @@ describe('the list of groups', () => {
     const rows = await edge.get<Record<string, unknown>[]>(GROUPS);
     expect(rows.map((row) => `${String(row['name'])} ${String(row['queueName'])}`)).toEqual([
       `${QUEUE_MODE_GROUP} a`,
+      'g a',
       'g b',
     ]);
     expect(Object.keys(rows[0] ?? {}).join()).toBe(
@@ -32,7 +33,8 @@ describe('the list of groups', () => {
         'storage,kind,subscriptionMode,subscriptionTimestamp,subscriptionCreatedAt,conflation',
     );
     expect(rows[0]).toMatchObject({ state: 'Stable', subscriptionMode: null, totalLag: 0 });
-    expect(rows[1]).toEqual({
+    expect(rows[1]).toMatchObject({ partitionCursors: 0, totalLag: 0 });
+    expect(rows[2]).toEqual({
       name: 'g',
       topics: ['b'],
       queueName: 'b',

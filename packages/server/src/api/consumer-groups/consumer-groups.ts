@@ -95,9 +95,7 @@ function totalsOf(totals: GroupTotals, calendar: Calendar): unknown {
 }
 
 function stateOf(view: GroupView): string {
-  // A group that has completed nothing stays `Dead`, however old its unread messages are.
-  const seconds = (view.hasConsumed ? view.totals?.lagSeconds : undefined) ?? view.maxLagSeconds;
-  if (Math.min(seconds, view.lagWithoutParentsSeconds ?? Infinity) > LAGGING_SECONDS)
+  if (Math.min(view.maxLagSeconds, view.lagWithoutParentsSeconds ?? Infinity) > LAGGING_SECONDS)
     return 'Lagging';
   return view.hasConsumed ? 'Stable' : 'Dead';
 }

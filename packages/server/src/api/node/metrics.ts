@@ -4,18 +4,22 @@ import type { Registry } from 'prom-client';
 import type { Edge } from '../../edge.ts';
 import { json, NO_STORE } from '../../http/response/responses.ts';
 import { raftView } from '../../metrics/raft-view.ts';
+import type { ProcessCounter } from '../../monitoring/history/columns.ts';
 import { escapeControls } from '../../logging/controls.ts';
 
 /** The JSON summary of this node. */
-export function summary({ admin, broker, clock, counters, startedUs }: Edge): Response {
-  const { pushRequests, popRequests, ackRequests, pushMessages, popMessages } = counters;
+export function summary({ admin, broker, clock, counters, monitor, startedUs }: Edge): Response {
+  const perSecond = monitor.recorder.rates();
+  const sumOf = (...names: ProcessCounter[]): { total: number; rate: number } => ({
+    total: names.reduce((sum, it) => sum + counters[it], 0),
+    rate: names.reduce((sum, it) => sum + perSecond[it], 0),
+  });
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   return json({
     uptime: Math.floor((clock.monotonicUs() - startedUs) / 1e6),
-    // `rate` is always 0, as clients of 2.x expect: rates come from differences of `total`.
-    requests: { total: pushRequests + popRequests + ackRequests, rate: 0 },
-    messages: { total: pushMessages + popMessages, rate: 0 },
+    requests: sumOf('pushRequests', 'popRequests', 'ackRequests'),
+    messages: sumOf('pushMessages', 'popMessages'),
     memory: { rss, heapTotal, heapUsed, external, arrayBuffers },
     cpu: { user, system },
     engine: 'raft',

@@ -132,8 +132,8 @@ const ROUTES: readonly RouteRecord[] = [
         schema: MetricsSummary,
         example: {
           uptime: 3600,
-          requests: { total: 1000, rate: 0 },
-          messages: { total: 5000, rate: 0 },
+          requests: { total: 1000, rate: 12.4 },
+          messages: { total: 5000, rate: 62 },
           memory: { rss: 1, heapTotal: 1, heapUsed: 1, external: 1, arrayBuffers: 1 },
           cpu: { user: 1_000_000, system: 200_000 },
           engine: 'raft',

@@ -64,8 +64,14 @@ export const Capabilities = z
 /** A summary of one node's work. */
 export const MetricsSummary = z.object({
   uptime: Count.describe('Seconds.'),
-  requests: z.object({ total: Count, rate: z.literal(0) }),
-  messages: z.object({ total: Count, rate: z.literal(0) }),
+  requests: z.object({
+    total: Count,
+    rate: z.number().describe('Per second, over the last five.'),
+  }),
+  messages: z.object({
+    total: Count,
+    rate: z.number().describe('Per second, over the last five.'),
+  }),
   memory: z.object({
     rss: Count,
     heapTotal: Count,

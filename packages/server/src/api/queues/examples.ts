@@ -49,7 +49,7 @@ export const PARTITION_ROW = {
 };
 
 export function overviewExample(): unknown {
-  const range = { avg: 2, median: 0, min: 0, max: 5 };
+  const range = { avg: 5, median: 5, min: 5, max: 5 };
   return {
     queues: 1,
     partitions: 2,

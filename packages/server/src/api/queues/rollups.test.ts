@@ -39,8 +39,8 @@ describe('the overview', () => {
       tasks: 3,
       messages: { total: 4, pending: 3, processing: 0, completed: 1, failed: 0, deadLetter: 0 },
       lag: {
-        time: { avg: 100, median: 0, min: 0, max: 100 },
-        offset: { avg: 2, median: 0, min: 0, max: 2 },
+        time: { avg: 100, median: 100, min: 100, max: 100 },
+        offset: { avg: 2, median: 2, min: 1, max: 2 },
       },
       timestamp: formatTimestampMs(driver.nowUs),
       statsAge: 0,

@@ -33,8 +33,7 @@ export async function listLabels(
 }
 
 /** Shows totals over all queues. */
-export async function showOverview(edge: Edge, exchange: Exchange): Promise<Response> {
-  const isFull = queryOf(exchange).boolean('totals') === true;
+export async function showOverview(edge: Edge): Promise<Response> {
   const { queues, partitions, namespaces, tasks, messages, lag } = await readState(
     edge,
     readOverview,
@@ -46,18 +45,17 @@ export async function showOverview(edge: Edge, exchange: Exchange): Promise<Resp
     namespaces,
     tasks,
     messages: { total, pending, processing, completed, failed: 0, deadLetter, pendingIsLowerBound },
-    lag: { time: rangeOf(lag.time, isFull), offset: rangeOf(lag.offset, isFull) },
+    lag: { time: rangeOf(lag.time), offset: rangeOf(lag.offset) },
     timestamp: formatTimestampMs(edge.clock.wallUs()),
     statsAge: 0,
   });
 }
 
-/** The wire contract fixes `median` and `min` at 0, so their values are opt-in. */
-function rangeOf({ avg, median, min, max }: LagRange, isFull: boolean): unknown {
+function rangeOf({ avg, median, min, max }: LagRange): unknown {
   return {
     avg: Math.round(avg),
-    median: isFull ? Math.round(median) : 0,
-    min: isFull ? Math.round(min) : 0,
+    median: Math.round(median),
+    min: Math.round(min),
     max: Math.round(max),
   };
 }

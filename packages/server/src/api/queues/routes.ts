@@ -289,14 +289,12 @@ const ROLLUPS: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'showOverview',
     summary: 'Shows totals across all queues.',
-    query: [
-      flagParameter('totals', 'Computes `median` and `min` of `lag`, which are otherwise 0.'),
-    ],
+    query: [flagParameter('totals', 'Changes nothing here, because every figure is computed.')],
     responses: {
       200: { description: 'The counts.', schema: Overview, example: overviewExample() },
       400: BAD_QUERY,
     },
-    handler: (edge) => (exchange) => showOverview(edge, exchange),
+    handler: (edge) => () => showOverview(edge),
   },
   {
     ...READ,

@@ -54,8 +54,8 @@ describe('the queue list', () => {
   });
 });
 
-test('the overview has a median and a minimum on request', async () => {
-  expect(await setUp().get('/api/v1/resources/overview?totals=true')).toMatchObject({
+test('the overview has a median and a minimum', async () => {
+  expect(await setUp().get('/api/v1/resources/overview')).toMatchObject({
     lag: { time: { median: 20, min: 10, max: 30 }, offset: { median: 1, min: 1, max: 5 } },
   });
 });
@@ -80,12 +80,12 @@ test('the group list is filtered and paged, and counts unread partitions', async
     { name: 'g', queueName: 'dead' },
   ]);
   expect(await get('/api/v1/consumer-groups?totals=true&queue=big')).toMatchObject([
-    { totalLag: 2, totals: { mode: 'ordered', pending: 5, inFlight: 2, lagSeconds: 20 } },
+    { totalLag: 5, totals: { mode: 'ordered', pending: 5, inFlight: 2, lagSeconds: 20 } },
   ]);
   expect(await get('/api/v1/consumer-groups?queue=big')).toMatchObject([
-    { totalLag: 2, totals: { pending: 5 } },
+    { totalLag: 5, totals: { pending: 5 } },
   ]);
-  expect(await get('/api/v1/consumer-groups?group=late')).toEqual([]);
+  expect(await get('/api/v1/consumer-groups?group=late')).toMatchObject([{ totalLag: 0 }]);
   expect(await get('/api/v1/consumer-groups?group=late&totals=true')).toMatchObject([
     { partitionCursors: 0, totals: { pending: 0, oldestPendingAt: null } },
   ]);

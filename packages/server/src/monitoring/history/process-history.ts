@@ -22,6 +22,7 @@ export class ProcessHistory {
   #cpu = process.cpuUsage();
   #sampledUs: number;
   #counted: Record<ProcessCounter, number>;
+  #perSecond = recordOf(PROCESS_COUNTERS, () => 0);
 
   constructor(parts: ProcessParts) {
     this.#parts = parts;
@@ -29,9 +30,17 @@ export class ProcessHistory {
     this.#counted = recordOf(PROCESS_COUNTERS, (name) => parts.counters[name]);
   }
 
+  /** How fast each counter grew between the last two samples. */
+  get perSecond(): Readonly<Record<ProcessCounter, number>> {
+    return this.#perSecond;
+  }
+
   /** Records the time since the last sample under the wall time `atMs`. */
   sample(atMs: number, eventLoopLagMs: number): void {
-    const values = { ...this.#readGauges(), eventLoopLagMs };
+    const beforeUs = this.#sampledUs;
+    this.#sampledUs = this.#parts.clock.monotonicUs();
+    const seconds = Math.max(1, (this.#sampledUs - beforeUs) / 1e6);
+    const values = { ...this.#readGauges(seconds), eventLoopLagMs };
     const before = this.#counted;
     this.#counted = recordOf(PROCESS_COUNTERS, (name) => this.#parts.counters[name]);
     const point = {
@@ -43,6 +52,7 @@ export class ProcessHistory {
       }),
       counters: recordOf(PROCESS_COUNTERS, (name) => this.#counted[name] - before[name]),
     };
+    this.#perSecond = recordOf(PROCESS_COUNTERS, (name) => point.counters[name] / seconds);
     // After the wall clock was set back, later points would be out of order.
     while ((this.#points.at(-1)?.startMs ?? 0) > point.startMs) this.#points.pop();
     const newest = this.#points.at(-1);
@@ -63,12 +73,10 @@ export class ProcessHistory {
     return buckets;
   }
 
-  #readGauges(): Record<Exclude<ProcessGauge, 'eventLoopLagMs'>, number> {
-    const { clock, broker } = this.#parts;
-    const [cpuBefore, beforeUs] = [this.#cpu, this.#sampledUs];
+  #readGauges(seconds: number): Record<Exclude<ProcessGauge, 'eventLoopLagMs'>, number> {
+    const { broker } = this.#parts;
+    const cpuBefore = this.#cpu;
     this.#cpu = process.cpuUsage();
-    this.#sampledUs = clock.monotonicUs();
-    const seconds = Math.max(1, (this.#sampledUs - beforeUs) / 1e6);
     const { rss, heapUsed } = process.memoryUsage();
     const { queuedCommands, commitIndex, appliedIndex, checkpoints } = broker.status();
     return {
