@@ -1,5 +1,5 @@
-// The mechanism for the next cluster version, among members in virtual time. The build pretends to have one version more,
-// and a held member looks to its peers like the last release.
+// The mechanism of cluster versions, among members in virtual time.
+// A held member looks to its peers like the last release.
 
 import { popCommand, pushCommand } from '@queen-ts/engine/testing';
 import { CLUSTER_VERSION_MAX as NEWEST, CLUSTER_VERSION_MIN as OLD } from '@queen-ts/protocol';
@@ -13,7 +13,6 @@ vi.mock('@queen-ts/protocol', async (original) => {
   const old = protocol.CLUSTER_VERSION_MIN;
   return {
     ...protocol,
-    CLUSTER_VERSION_MAX: old + 1,
     clusterVersionOf: (command) => ((command.scope ?? command).queue === 'new' ? old + 1 : old),
   };
 });

@@ -45,6 +45,9 @@ export const NO_OPENER: PayloadOpener = {
   },
 };
 
+/** What sealing adds to a payload, in bytes. */
+export const SEAL_SIZE = 37;
+
 /** The position and size of the key id in a sealed payload. */
 export const SEALED_KEY_ID = { START: 1, SIZE: 8 } as const;
 

@@ -8,6 +8,7 @@ import { newCursor } from '../../state/cursors.ts';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
+import { openError } from '../../messaging/ack/error-text.ts';
 import { fileDeadLetter } from '../../messaging/dead-letters/file.ts';
 import { deadLetterId } from '../../messaging/dead-letters/id.ts';
 import { passReserved } from '../../messaging/dead-letters/pass-reserved.ts';
@@ -90,7 +91,7 @@ function repairOrdered(
   }
   let deadLetter: Id128 | undefined;
   if (action === 'dlq') {
-    const last = state.feature(DeliveryNotes).lastError(queue.tenant, cursor, offset)?.error;
+    const last = state.feature(DeliveryNotes).lastError(state, queue.tenant, cursor, offset)?.error;
     const letter = {
       partition,
       group: group.number,
@@ -126,7 +127,12 @@ function repairShared(
   const place = { partition, group: target.group.number, offset };
   const deadLetter =
     action === 'dlq'
-      ? file(context, { ...place, retryCount: handout?.failures ?? 0 }, error, handout?.error)
+      ? file(
+          context,
+          { ...place, retryCount: handout?.failures ?? 0 },
+          error,
+          openError(state, target.group.queue.tenant, handout?.error ?? ''),
+        )
       : undefined;
   const exit = action === 'dlq' ? EXIT.DEAD_LETTERED : EXIT.DROPPED;
   context.emit({ kind: EFFECT.HANDOUT_SETTLE, ...place, count: 1, exit });

@@ -1,7 +1,7 @@
 // One cycle of a stream: state changes, pushes and an ack in one entry. As in a transaction, everything
 // that can fail is decided before the first effect.
 
-import { assert, readIdWords, utf8Size } from '@queen-ts/base';
+import { assert, encodeUtf8, readIdWords, utf8Size } from '@queen-ts/base';
 import { ID_WORDS, PUSH_STATUS, STREAM_LIMITS } from '@queen-ts/protocol';
 import type { CommandOf, PushCommand, Refused, StreamCycleOutcome } from '@queen-ts/protocol';
 import { refusePaused } from '../../messaging/push/paused.ts';
@@ -9,6 +9,9 @@ import { checkPush, demandOf, planAdmittedPush } from '../../messaging/push/push
 import { refuseUnsealed } from '../../messaging/push/sealing.ts';
 import { addCosts, admitCost, NO_COST, pushCost } from '../../state/cost.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import { sealsTexts, sealText } from '../../state/sealed-text.ts';
+import type { State } from '../../state/state.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
@@ -17,7 +20,7 @@ import { refuseOverBudget } from '../quotas/state-growth.ts';
 import { letterBytesMax, prepareBatchAck } from './batch-ack.ts';
 import type { Source } from './batch-ack.ts';
 import { queryIn } from './registry.ts';
-import { Streams } from './state.ts';
+import { purposeOf, Streams } from './state.ts';
 import type { Place } from './state.ts';
 
 type Cycle = CommandOf<'streamCycle'>;
@@ -30,6 +33,13 @@ type Pushed = Pick<NonNullable<StreamCycleOutcome['committed']>, 'firstId' | 'du
 const CYCLE_BYTES = 1024;
 const OP_BYTES = 8;
 
+const LEADER_LACKS_KEY: Refused = {
+  kind: 'refused',
+  code: 'encryption_key_missing',
+  message:
+    'the queue is encrypted and the leader has no key: set QUEEN_ENCRYPTION_KEY on every member',
+};
+
 const NOTHING_PUSHED: Pushed = { firstId: undefined, duplicates: [] };
 
 /** Plans a cycle. Without an ack it leaves leases and cursors alone. */
@@ -38,7 +48,7 @@ export function planStreamCycle(
   command: Cycle,
 ): StreamCycleOutcome | Refused {
   const { state, scope } = context;
-  const { partition, push, ops } = command;
+  const { partition, push } = command;
   const query = queryIn(scope, command.queryId);
   const partitionRow = scope.partitionRow(partition);
   const queue = scope.queueOf(partitionRow);
@@ -54,10 +64,13 @@ export function planStreamCycle(
   if ((command.stateVersion ?? version) !== version) {
     return failed('state_changed', 'the state has changed since it was read: read it again');
   }
+  const ops = storedOps(state, queue, place, command.ops);
+  if (ops === undefined) return LEADER_LACKS_KEY;
+  const stored = { ...command, ops };
   const refusal =
-    admitCost(context, costOf(context, command, { queue, partitionRow })) ??
+    admitCost(context, costOf(context, stored, { queue, partitionRow })) ??
     (push && refusePush(context, push)) ??
-    refuseGrowth(context, place, command);
+    refuseGrowth(context, place, stored);
   if (refusal !== undefined) return refusal;
   const problem = push && checkPush(context, push, { allowsDuplicates: true });
   if (problem !== undefined) return failed(problem.reason, problem.message);
@@ -76,6 +89,21 @@ export function planStreamCycle(
     readIdWords(push.clientIds!, position * ID_WORDS),
   );
   return { kind: 'streamCycle', failure: undefined, committed, ...(linkIds && { linkIds }) };
+}
+
+/** Undefined if the values must be sealed, and this node has no key. */
+function storedOps(
+  state: State,
+  queue: QueueState,
+  place: Place,
+  ops: Cycle['ops'],
+): Cycle['ops'] | undefined {
+  if (!sealsTexts(state, queue)) return ops;
+  const sealed = ops.map(({ key, value }) => ({
+    key,
+    value: value && sealText(state, queue.tenant, purposeOf(place, key), encodeUtf8(value)),
+  }));
+  return sealed.every(({ value }, i) => value || !ops[i]!.value) ? sealed : undefined;
 }
 
 function failed(reason: string, message: string): StreamCycleOutcome {

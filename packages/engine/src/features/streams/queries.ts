@@ -5,6 +5,7 @@ import { isGranted } from '@queen-ts/protocol';
 import type { StreamPartitionFilter, StreamStateFilter } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { scanRows } from '../../state/scans.ts';
+import { openText } from '../../state/sealed-text.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { serialAt } from '../../tables/key-numbers.ts';
 import { readU56 } from '../../tables/page.ts';
@@ -15,6 +16,7 @@ import {
   generationPrefix,
   joined,
   placeKey,
+  purposeOf,
   queryKey,
   queryOf,
   STATE_HEADER_BYTES,
@@ -85,10 +87,12 @@ export function* readStreamState(
   const prefix = statePrefix(place);
   const rows: StreamState['rows'] = [];
   const keep = (row: Row): true => {
-    const value = textOf(row.value, STATE_HEADER_BYTES);
+    const key = textOf(row.key, prefix.length);
+    const stored = textOf(row.value, STATE_HEADER_BYTES);
+    const value = openText(view.state, view.scope.tenant, purposeOf(place, key), stored);
     if (ripeAtMs === undefined || isRipe(value, ripeAtMs)) {
       view.keep(row.key.length + row.value.length);
-      rows.push({ key: textOf(row.key, prefix.length), value, updatedUs: readU56(row.value, 0) });
+      rows.push({ key, value, updatedUs: readU56(row.value, 0) });
     }
     return true;
   };

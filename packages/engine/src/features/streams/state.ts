@@ -3,7 +3,7 @@
 //
 //   q  tenant, name                  the query as JSON
 //   i  tenant, id                    its name
-//   s  partition, generation, key    u56 time of the last write | JSON text
+//   s  partition, generation, key    u56 time of the last write | JSON text, sealed on an encrypted queue
 //   p  generation, partition         u56 version | u56 bytes of its state rows; absent without any
 //   x  a prefix of s or p            empty, and due at once: the state under it is to be removed
 //
@@ -206,6 +206,11 @@ export function queryKey(tenant: string, name: string): Uint8Array {
 /** The prefix of a place's state rows; the rest of a key is the user's. */
 export function statePrefix({ generation, partition }: Place): Uint8Array {
   return joined(partitionPrefix(partition), idBytes(generation));
+}
+
+/** What a sealed value is bound to. */
+export function purposeOf({ generation, partition }: Place, key: string): string {
+  return `stream ${generation.join()} ${partition} ${key}`;
 }
 
 /** The key of a place's summary. */

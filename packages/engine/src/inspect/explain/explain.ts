@@ -5,6 +5,7 @@ import type { Id128, ScopedPause } from '@queen-ts/protocol';
 import { SUSPENDED_US } from '@queen-ts/protocol';
 import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
+import { openError } from '../../messaging/ack/error-text.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { readCursor } from '../../messaging/groups/cursor-row.ts';
 import { groupsOfPool, poolPlaceOf } from '../../messaging/pools/queries.ts';
@@ -221,7 +222,7 @@ function orderedFailures(
   const failed = failuresAt(cursor, offset);
   const live = Number(state.cursors.isLeased(cursorRow, nowUs));
   const deliveries = Math.max(cursor.attemptCount, failed + live);
-  const noted = state.feature(DeliveryNotes).lastError(tenant, cursor, offset);
+  const noted = state.feature(DeliveryNotes).lastError(state, tenant, cursor, offset);
   const expired = deliveries - failed - live;
   const failedEnd = failed === 0 ? 0 : (cursor.retries?.failedToExclusive ?? 0);
   return {
@@ -234,7 +235,8 @@ function orderedFailures(
   };
 }
 
-function sharedFailures({ state: { handouts }, nowUs }: EngineView, cursorRow: number): Failures {
+function sharedFailures({ state, scope, nowUs }: EngineView, cursorRow: number): Failures {
+  const { handouts } = state;
   const first = handouts.first(cursorRow);
   if (first === 0) return NO_FAILURES;
   const { attempt, failures, visibleUs, error } = handouts.fields(first);
@@ -244,6 +246,6 @@ function sharedFailures({ state: { handouts }, nowUs }: EngineView, cursorRow: n
     deliveries: attempt,
     failed: failures,
     expired: Math.max(0, attempt - failures - live),
-    lastError: error === '' ? undefined : error,
+    lastError: error === '' ? undefined : openError(state, scope.tenant, error),
   };
 }

@@ -1,9 +1,16 @@
 // The error text of an ack, in the form that dead letters, hand-outs and delivery notes store.
 
-import { encodeUtf8 } from '@queen-ts/base';
+import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import { BrokerError } from '@queen-ts/protocol';
+import type { QueueState } from '../../state/queue-state.ts';
+import { openText, sealableBytes, sealsTexts, sealText } from '../../state/sealed-text.ts';
+import type { State } from '../../state/state.ts';
 
 /** The line that separates the message of an error from its stack (wire contract §3.1). */
 const STACK_MARK = '\n--- stack ---\n';
+
+const NOT_STORED = '(not stored: the queue is encrypted, and the leader had no key)';
+const UNREADABLE = '(encrypted with a key that this node lacks)';
 
 /** An error text in its parts. */
 export interface ErrorText {
@@ -18,8 +25,34 @@ export function splitStack(text: string): ErrorText {
   return { error: text.slice(0, at), errorStack: text.slice(at + STACK_MARK.length) };
 }
 
+/** What a queue stores of an error, in at most `bytesMax` bytes. */
+export function storedError(
+  state: State,
+  queue: QueueState,
+  text: string,
+  bytesMax: number,
+): string {
+  if (text === '') return text;
+  if (sealsTexts(state, queue))
+    return (
+      sealText(state, queue.tenant, 'error', cutUtf8(text, sealableBytes(bytesMax))) ?? NOT_STORED
+    );
+  const bytes = cutUtf8(text, bytesMax);
+  return decodeUtf8(bytes, 0, bytes.length) ?? '';
+}
+
+/** The text of a stored error. One that this node cannot open must not fail the request that it is a detail of. */
+export function openError(state: State, tenant: string, stored: string): string {
+  try {
+    return openText(state, tenant, 'error', stored);
+  } catch (error) {
+    if (error instanceof BrokerError) return UNREADABLE;
+    throw error;
+  }
+}
+
 /** The UTF-8 of a text, cut between characters to at most `bytesMax` bytes. */
-export function cutUtf8(text: string, bytesMax: number): Uint8Array {
+function cutUtf8(text: string, bytesMax: number): Uint8Array {
   const bytes = encodeUtf8(text);
   if (bytes.length <= bytesMax) return bytes;
   let end = bytesMax;

@@ -215,7 +215,7 @@ function redeliver(
   }
   context.emit(cursor);
   const text = errorTexts(settling)(item);
-  if (text) noteError(context, settling.queue.tenant, cursor, { offset, text });
+  if (text) noteError(context, settling.queue, cursor, { offset, text });
 }
 
 /** An upper bound on the cost of a target's dead letters, in bytes. */

@@ -1,17 +1,19 @@
 // Files a dead letter: the message is copied into this entry's payload as a block of one message,
 // so that retention of the original cannot remove it. The error text follows the block.
 
+import { encodeUtf8 } from '@queen-ts/base';
 import { copyMessage, copySizeMax, EFFECT, TRANSACTION_ID_BYTES_MAX } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { SEALED_TEXT_OVERHEAD } from '../../state/sealed-text.ts';
 import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, partitionWork, WORK } from '../../state/work.ts';
-import { cutUtf8 } from '../ack/error-text.ts';
+import { storedError } from '../ack/error-text.ts';
 import { storedBlock } from '../pop/spans.ts';
 import { openBlock } from '../stored-blocks.ts';
 
-/** Most UTF-8 bytes per UTF-16 code unit. */
-const UTF8_BYTES_PER_UNIT = 3;
+/** Most stored bytes per UTF-16 code unit: three in UTF-8, which sealing makes four. */
+const STORED_BYTES_PER_UNIT = 4;
 
 /** The minimum cost of a dead letter, which covers the work that is independent of its size. */
 const COST_BYTES_MIN = 4096;
@@ -45,7 +47,8 @@ export function fileDeadLetter(context: PlanContext, letter: DeadLetter): void {
   const block = blockOf(state, letter);
   const recordStart = payload.length;
   const blockSize = copyMessage(payload, block, letter.offset - block.baseOffset);
-  payload.raw(cutUtf8(letter.error, ERROR_BYTES_MAX));
+  const queue = state.queueOf(state.partitions.numbers.get(letter.partition))!;
+  payload.raw(encodeUtf8(storedError(state, queue, letter.error, ERROR_BYTES_MAX)));
   if (letter.details !== undefined) {
     payload.u8(DETAILS_MARK);
     payload.raw(letter.details);
@@ -77,7 +80,10 @@ export function deadLetterCostMax(
   letter: Pick<DeadLetter, 'partition' | 'offset' | 'error'>,
 ): number {
   const block = blockOf(state, letter);
-  const errorSize = Math.min(ERROR_BYTES_MAX, letter.error.length * UTF8_BYTES_PER_UNIT);
+  const errorSize = Math.min(
+    ERROR_BYTES_MAX,
+    letter.error.length * STORED_BYTES_PER_UNIT + SEALED_TEXT_OVERHEAD,
+  );
   const recordSize = copySizeMax(block, letter.offset - block.baseOffset) + errorSize;
   return Math.max(COST_BYTES_MIN, recordSize) + noticeCostOf(state, letter, block);
 }

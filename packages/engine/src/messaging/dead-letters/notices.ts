@@ -104,6 +104,9 @@ function noticeOf(state: State, row: number): Notice {
     messageId: formatUuid(record.messageId),
     offset: deadLetters.offset.get(row),
     retryCount: deadLetters.retryCount.get(row),
-    errorMessage: record.error.slice(0, NOTICE_ERROR_LENGTH_MAX).toWellFormed(),
+    // A notice is not encrypted, and an error may quote the payload.
+    errorMessage: group.queue.base.options.encryptionEnabled
+      ? ''
+      : record.error.slice(0, NOTICE_ERROR_LENGTH_MAX).toWellFormed(),
   };
 }

@@ -21,7 +21,7 @@ import {
 } from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
-import { splitStack } from '../ack/error-text.ts';
+import { openError, splitStack } from '../ack/error-text.ts';
 import type { ErrorText } from '../ack/error-text.ts';
 import { DETAILS_MARK } from './file.ts';
 
@@ -90,7 +90,9 @@ function readTail(
     toExclusive: recordStart + deadLetters.recordSize.get(row),
   });
   const mark = tail.indexOf(DETAILS_MARK);
-  if (mark < 0) return { ...splitStack(text(tail, 0, tail.length)), deliveries: undefined };
+  const { tenant } = state.queueOf(deadLetters.partitionRow.get(row))!;
+  const error = splitStack(openError(state, tenant, text(tail, 0, mark < 0 ? tail.length : mark)));
+  if (mark < 0) return { ...error, deliveries: undefined };
   const reader = new ByteReader(tail, mark + 1);
   const deliveries = {
     reason: reader.varint(),
@@ -99,7 +101,7 @@ function readTail(
     lastUs: reader.varint(),
     worker: reader.varint(),
   };
-  return { ...splitStack(text(tail, 0, mark)), deliveries };
+  return { ...error, deliveries };
 }
 
 /** A transaction id to look for among dead letters. */

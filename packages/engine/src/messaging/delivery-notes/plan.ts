@@ -3,9 +3,10 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import type { CursorPutEffect, PopCommand } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
 import { writeU56 } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
-import { cutUtf8 } from '../ack/error-text.ts';
+import { storedError } from '../ack/error-text.ts';
 import { DeliveryNotes, errorKey, OFFSET_BYTES, skipKey, workerKey } from './state.ts';
 import type { CursorPlace } from './state.ts';
 
@@ -29,16 +30,16 @@ const SKIP_KEPT_US = 90 * 24 * HOUR_US;
 /** Records why the message at `offset` is delivered again. `cursor` is its row after the ack. */
 export function noteError(
   context: PlanContext,
-  tenant: string,
+  queue: QueueState,
   cursor: CursorPutEffect,
   { offset, text }: { readonly offset: number; readonly text: string },
 ): void {
   const { state } = context;
-  const bytes = cutUtf8(text, ERROR_BYTES_MAX);
+  const bytes = encodeUtf8(storedError(state, queue, text, ERROR_BYTES_MAX));
   const value = new Uint8Array(OFFSET_BYTES + bytes.length);
   writeU56(value, 0, offset);
   value.set(bytes, OFFSET_BYTES);
-  const key = errorKey(tenant, cursor);
+  const key = errorKey(queue.tenant, cursor);
   const deadlineUs = Math.max(state.nowUs, cursor.retries?.backoffUntilUs ?? 0) + ERROR_KEPT_US;
   state.openBlocks.charge(value.length);
   if (put(context, { key, value, deadlineUs })) return;

@@ -8,11 +8,12 @@
 
 import { decodeUtf8 } from '@queen-ts/base';
 import type { CursorPutEffect } from '@queen-ts/protocol';
+import type { State } from '../../state/state.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { readU56, ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { splitStack } from '../ack/error-text.ts';
+import { openError, splitStack } from '../ack/error-text.ts';
 import type { ErrorText } from '../ack/error-text.ts';
 
 /** Size of the offset in front of an error. */
@@ -75,10 +76,17 @@ export class DeliveryNotes {
   }
 
   /** The last error of the message at `offset`. */
-  lastError(tenant: string, place: CursorPlace, offset: number): ErrorText | undefined {
+  lastError(
+    state: State,
+    tenant: string,
+    place: CursorPlace,
+    offset: number,
+  ): ErrorText | undefined {
     const value = this.table.get(errorKey(tenant, place))?.value;
     if (value === undefined || readU56(value, 0) !== offset) return undefined;
-    return splitStack(decodeUtf8(value, OFFSET_BYTES, value.length) ?? '');
+    return splitStack(
+      openError(state, tenant, decodeUtf8(value, OFFSET_BYTES, value.length) ?? ''),
+    );
   }
 
   /** Up to `max` of the offsets that repairs have skipped. */

@@ -7,6 +7,7 @@ import type { Exit, Id128 } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { waitOf } from '../../state/readiness.ts';
+import { openError } from '../ack/error-text.ts';
 import { fileDeadLetter } from '../dead-letters/file.ts';
 import { deadLetterId } from '../dead-letters/id.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
@@ -55,7 +56,8 @@ export function endMessage(
     group.count('dead_letter_put_off');
     return undefined;
   }
-  const error = end.error || handout.error || REASON_TEXTS[reason]!;
+  const error =
+    end.error || openError(state, group.queue.tenant, handout.error) || REASON_TEXTS[reason]!;
   if (isFiled) {
     const { attempt, failures, firstUs, deliveredUs, worker } = handout;
     const details = new ByteWriter({ capacity: 32 });

@@ -7,6 +7,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { readyUs } from '../../state/readiness.ts';
 import { BLOCK_READ_UNITS, eachPartition, lagSeconds } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
+import { openError } from '../ack/error-text.ts';
 import { transactionIdOf } from '../dead-letters/record.ts';
 import { seedOfGroup } from '../groups/create.ts';
 import { openBlock } from '../stored-blocks.ts';
@@ -287,7 +288,7 @@ function messageOf(
     worker,
     deliveredUs,
     visibleUs: at.visibleUs,
-    error,
+    error: openError(state, state.queueOf(row)!.tenant, error),
   };
 }
 

@@ -80,7 +80,7 @@ function wantedBy(
   { worker, messages, reason }: ReclaimCommand,
   group: GroupState,
 ): ReclaimFilter {
-  const error = shortened(reason);
+  const error = shortened(state, group, reason);
   if (messages === undefined) return { group, worker, messages, error };
   const ids = new IdChains(state.tableSeed);
   ids.build(

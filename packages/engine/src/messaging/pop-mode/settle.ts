@@ -1,7 +1,6 @@
 // Settles messages by their receipts. Items are planned one at a time, in request order, so a later
 // item for the same message sees the result of the first.
 
-import { decodeUtf8 } from '@queen-ts/base';
 import {
   ACK_STATUS,
   EFFECT,
@@ -18,8 +17,9 @@ import { incremented } from '../../state/numbers.ts';
 import { mayConcernJobs } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
 import { backoffOf } from '../ack/backoff.ts';
-import { cutUtf8, splitStack } from '../ack/error-text.ts';
+import { splitStack, storedError } from '../ack/error-text.ts';
 import { isLastFailure } from './delivery-limit.ts';
 import { endMessage, settleLost } from './end-message.ts';
 import { readHandout, waiting } from './handout-row.ts';
@@ -184,7 +184,7 @@ function fail(
   const handout = readHandout(state, row);
   const failures = incremented(handout.failures);
   // A failure without an error text keeps the previous one.
-  const error = shortened(command.errors?.[item] ?? '') || handout.error;
+  const error = shortened(context.state, at.group, command.errors?.[item] ?? '') || handout.error;
   outcome.failures[item] = failures;
   const isExhausted = failures > retryLimit;
   if (isExhausted || isLastFailure(group, handout, failures)) {
@@ -234,7 +234,7 @@ function giveBack(
     return;
   }
   const visibleUs = state.nowUs + Math.max(0, command.delaysMs[item]!) * US_PER_MS;
-  const error = shortened(command.errors?.[item] ?? '') || handout.error;
+  const error = shortened(context.state, at.group, command.errors?.[item] ?? '') || handout.error;
   context.emit({ ...handout, charged, error, ...waiting(visibleUs) });
   outcome.results[item] = SETTLED_AS.RELEASED;
   outcome.visibleUs[item] = visibleUs;
@@ -260,7 +260,11 @@ function end(
   const ended = endMessage(context, row, { group, reason, error });
   if (ended === undefined) {
     // No dead letter was filed, so the hand-out keeps the error.
-    if (error) context.emit({ ...readHandout(context.state, row), error: shortened(error) });
+    if (error)
+      context.emit({
+        ...readHandout(context.state, row),
+        error: shortened(context.state, group, error),
+      });
     outcome.results[item] = SETTLED_AS.RETRY_SCHEDULED;
     outcome.visibleUs[item] = context.state.handouts.visibleUs.get(row);
     return;
@@ -272,7 +276,6 @@ function end(
 }
 
 /** What a hand-out keeps of an error: the start of its message, and no stack. */
-export function shortened(text: string): string {
-  const bytes = cutUtf8(splitStack(text).error, HANDOUT_ERROR_BYTES_MAX);
-  return decodeUtf8(bytes, 0, bytes.length) ?? '';
+export function shortened(state: State, { queue }: GroupState, text: string): string {
+  return storedError(state, queue, splitStack(text).error, HANDOUT_ERROR_BYTES_MAX);
 }

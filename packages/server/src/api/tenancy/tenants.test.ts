@@ -1,6 +1,6 @@
 // Tenants and grants side by side on one node. `isolation.test.ts` covers each route by itself.
 
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, SEAL_SIZE } from '@queen-ts/protocol';
 import { dump } from '@queen-ts/engine/testing';
 import { describe, expect, test } from 'vitest';
 import { createRegistry } from '../../metrics/registry.ts';
@@ -8,7 +8,7 @@ import { createTestBroker } from '../../test-broker.ts';
 import { CALLER_CONFIG, senderOf } from '../../testing/callers.ts';
 import type { Call, Caller } from '../../testing/callers.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
-import { PayloadCipher, SEAL_SIZE } from '../../security/encryption/payload-cipher.ts';
+import { PayloadCipher } from '../../security/encryption/payload-cipher.ts';
 import { tenantCipher } from '../../security/encryption/tenant-cipher.ts';
 
 const A = { tenant: 'a' };

@@ -3,7 +3,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Broker, RequestOptions } from '@queen-ts/cluster';
-import { NO_OPENER, openDeadLetter, SealBindings, SEALING } from '@queen-ts/protocol';
+import { NO_OPENER, openDeadLetter, SealBindings, SEALING, SEAL_SIZE } from '@queen-ts/protocol';
 import type {
   DeadLetterRow,
   JobsCommand,
@@ -22,7 +22,6 @@ import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import type { EncryptionSettings } from '../../config/encryption-settings.ts';
 import { paced } from '../../system/paced.ts';
 import { KeyRing } from './key-ring.ts';
-import { SEAL_SIZE } from './payload-cipher.ts';
 import type { PayloadCipher } from './payload-cipher.ts';
 import { sealJobs } from './seal-jobs.ts';
 import { sealPush } from './seal-push.ts';

@@ -1,6 +1,6 @@
-import { BrokerError } from '@queen-ts/protocol';
+import { BrokerError, SEAL_SIZE } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
-import { PayloadCipher, SEAL_SIZE } from './payload-cipher.ts';
+import { PayloadCipher } from './payload-cipher.ts';
 
 const KEY = Uint8Array.from({ length: 32 }, (_, i) => i);
 const PAYLOAD = Buffer.from('{ "n": 1.0 }');

@@ -8,7 +8,7 @@
 //   21     16    authentication tag over the ciphertext and what the payload is bound to
 //   37     n     ciphertext of the n bytes that were pushed
 
-import { BrokerError, isSealedWith, SEALED_KEY_ID } from '@queen-ts/protocol';
+import { BrokerError, isSealedWith, SEALED_KEY_ID, SEAL_SIZE } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
 import {
   createCipheriv,
@@ -18,9 +18,6 @@ import {
   randomFillSync,
 } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
-
-/** What sealing adds to a payload, in bytes. */
-export const SEAL_SIZE = 37;
 
 const CIPHER = 'aes-256-gcm';
 const VERSION = 1;

@@ -1,9 +1,9 @@
 // Gives the leader's routes the keys of this node.
 
+import { SEAL_SIZE } from '@queen-ts/protocol';
 import type { EngineOptions } from '@queen-ts/engine';
 import type { EncryptionSettings } from '../../config/encryption-settings.ts';
 import { KeyRing } from './key-ring.ts';
-import { SEAL_SIZE } from './payload-cipher.ts';
 import { tenantCipher } from './tenant-cipher.ts';
 
 /** Undefined without a key. */

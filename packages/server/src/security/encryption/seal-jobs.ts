@@ -1,9 +1,8 @@
 // Seals the payloads of jobs, each for the message that it becomes.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { jobTransactionId, mintedJobId, SealBindings } from '@queen-ts/protocol';
+import { jobTransactionId, mintedJobId, SealBindings, SEAL_SIZE } from '@queen-ts/protocol';
 import type { JobsCommand } from '@queen-ts/protocol';
-import { SEAL_SIZE } from './payload-cipher.ts';
 import type { Sealer } from './seal-timers.ts';
 
 /** Returns a copy of the command with sealed payloads. Yields after each one. */

@@ -10,9 +10,9 @@ import {
   PUSH_ITEM,
   SealBindings,
   SEALING,
+  SEAL_SIZE,
 } from '@queen-ts/protocol';
 import type { Id128, PushCommand } from '@queen-ts/protocol';
-import { SEAL_SIZE } from './payload-cipher.ts';
 import type { Cipher } from './tenant-cipher.ts';
 
 /**

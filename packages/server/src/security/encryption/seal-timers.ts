@@ -2,9 +2,8 @@
 // fires it without a key.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { SealBindings, timerTxn } from '@queen-ts/protocol';
+import { SealBindings, timerTxn, SEAL_SIZE } from '@queen-ts/protocol';
 import type { Sealing, TimerOperation, TimersCommand } from '@queen-ts/protocol';
-import { SEAL_SIZE } from './payload-cipher.ts';
 import type { Cipher } from './tenant-cipher.ts';
 
 /** What a node does for the queues that encrypt. Without a cipher, `sealing` only says why not. */

@@ -1,5 +1,5 @@
-// Which commands must be sealed on their way to the leader, because they or their outcomes may hold the progress,
-// result or error of an encrypted job. The node that asks may be behind, so what it does not know counts as encrypted.
+// Which commands must be sealed on their way to the leader, because they or their outcomes may hold an error or a stream's
+// state on an encrypted queue, or the data of an encrypted job. The node that asks may be behind, so what it does not know counts as encrypted.
 
 import { DEFAULT_TENANT, RECEIPT } from '@queen-ts/protocol';
 import type { AckCommand, Command, SettleCommand } from '@queen-ts/protocol';
@@ -28,6 +28,10 @@ function isSecret(state: State, tenant: string, command: Command): boolean {
     return command.action !== 'cancel' && (isSecretId(state, tenant, command.id) ?? true);
   if (command.kind === 'jobs')
     return command.step !== undefined && (isSecretId(state, tenant, command.step.id) ?? true);
+  if (command.kind === 'streamCycle') {
+    const row = state.partitions.numbers.get(command.partition);
+    return row === 0 || state.queueOf(row)?.options.encryptionEnabled !== false;
+  }
   if (command.kind !== 'transaction') return false;
   const { acks, settles = [], riders = [] } = command;
   return [...acks, ...settles, ...riders].some((it) => isSecret(state, tenant, it as Command));
@@ -41,8 +45,7 @@ function isSecretAck(state: State, tenant: string, command: AckCommand | SettleC
     if (!report && !errors?.[item]) return false;
     const row = state.partitions.numbers.get(partitionOfItem(command, item));
     const queue = row === 0 ? undefined : state.queueOf(row);
-    if (queue === undefined) return Boolean(report);
-    if (queue.options.encryptionEnabled) return Boolean(report) || queue.jobCount > 0;
+    if (queue === undefined || queue.options.encryptionEnabled) return true;
     return (
       state.feature(Jobs).places.sealed.has(queue.number) ||
       isSecretId(state, tenant, report?.id ?? '') === true
