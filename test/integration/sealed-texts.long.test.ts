@@ -1,4 +1,4 @@
-// The errors of acks and the state of streams on an encrypted queue: in no file, and readable through the API.
+// The errors of acks, the state of streams and the data of traces on an encrypted queue: in no file, and readable through the API.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
@@ -86,6 +86,17 @@ test('the state of a stream is sealed, and a node with another key refuses to re
   expect(await read()).toMatchObject({ status: 503, code: 'encryption_key_mismatch' });
   const { failures } = await s.get(`${GROUP}/partitions/Default/explain`);
   expect(failures.lastError).toContain('a key that this node lacks');
+});
+
+test('the data of a trace is sealed', async () => {
+  const s = await start('ordered');
+  const { partitionId, transactionId } = await s.fail();
+  const data = { account: SECRET };
+  await s.post('/traces', { partitionId, transactionId, traceNames: ['n'], data });
+  await s.restart(KEY);
+  for (const path of ['by-name/n', `${partitionId}/${transactionId}`])
+    expect((await s.get(`/traces/${path}`)).traces).toMatchObject([{ data }]);
+  expect(await s.files()).toEqual([]);
 });
 
 test('at cluster version 7, whose members could not open it, an error stays plain', async () => {

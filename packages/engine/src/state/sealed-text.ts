@@ -1,8 +1,9 @@
-// Texts that may quote a payload, as an encrypted queue stores them: the errors of acks, and the state of streams. The
-// leader seals them, and each node opens what it returns. A sealed text is still text, so no stored record changes its form.
+// Texts that may quote a payload, as an encrypted queue stores them: the errors of acks, the state of streams and the data
+// of traces. The leader seals them, and each node opens what it returns. A sealed text is still text, so no record changes its form.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { NO_OPENER, SEAL_SIZE, versionOfCapability } from '@queen-ts/protocol';
+import type { Refused } from '@queen-ts/protocol';
 import type { QueueState } from './queue-state.ts';
 import { Routes } from './routing/routes.ts';
 import type { State } from './state.ts';
@@ -15,6 +16,14 @@ const BINDING = '\u0005';
 
 /** The most bytes that sealing adds to four thirds of a text's size. */
 export const SEALED_TEXT_OVERHEAD = MARK.length + 4 * Math.ceil((SEAL_SIZE + 2) / 3);
+
+/** The refusal of data that the leader cannot seal. */
+export const LEADER_LACKS_KEY: Refused = {
+  kind: 'refused',
+  code: 'encryption_key_missing',
+  message:
+    'the data must be encrypted and the leader has no key: set QUEEN_ENCRYPTION_KEY on every member',
+};
 
 /** Whether the texts of a queue must be sealed. A member of version 7 would return them as they are stored. */
 export function sealsTexts(state: State, queue: QueueState): boolean {

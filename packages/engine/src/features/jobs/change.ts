@@ -20,7 +20,8 @@ import {
   leaseMark,
 } from './records/record.ts';
 import type { Job } from './records/record.ts';
-import { LEADER_LACKS_KEY, lacksKeyFor } from './records/secrets.ts';
+import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
+import { lacksKeyFor } from './records/secrets.ts';
 import { isInLease } from './sweep.ts';
 import {
   cancelDescendantsLater,

@@ -6,7 +6,8 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { plannedJob } from './access.ts';
 import { refuseResults } from './records/room.ts';
 import { partitionOfItem } from './records/secret-commands.ts';
-import { LEADER_LACKS_KEY, hasCipher } from './records/secrets.ts';
+import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
+import { hasCipher } from './records/secrets.ts';
 import { Jobs } from './records/state.ts';
 
 type Ack = AckCommand | SettleCommand;

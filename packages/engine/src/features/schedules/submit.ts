@@ -4,7 +4,8 @@ import { JOB_LIFETIMES, jobTransactionId, mintedJobId, SEALING } from '@queen-ts
 import type { Refused, ScheduleDefinition } from '@queen-ts/protocol';
 import { derivedId } from '../../messaging/push/single-push.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import { LEADER_LACKS_KEY, sealAgain } from '../jobs/records/secrets.ts';
+import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
+import { sealAgain } from '../jobs/records/secrets.ts';
 import { planJobs } from '../jobs/submit/admit.ts';
 
 /** The transaction id of the run makes a repeat return the same job. */

@@ -10,7 +10,7 @@ import { refuseUnsealed } from '../../messaging/push/sealing.ts';
 import { addCosts, admitCost, NO_COST, pushCost } from '../../state/cost.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
-import { sealsTexts, sealText } from '../../state/sealed-text.ts';
+import { LEADER_LACKS_KEY, sealsTexts, sealText } from '../../state/sealed-text.ts';
 import type { State } from '../../state/state.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import { WORK } from '../../state/work.ts';
@@ -32,13 +32,6 @@ type Pushed = Pick<NonNullable<StreamCycleOutcome['committed']>, 'firstId' | 'du
  */
 const CYCLE_BYTES = 1024;
 const OP_BYTES = 8;
-
-const LEADER_LACKS_KEY: Refused = {
-  kind: 'refused',
-  code: 'encryption_key_missing',
-  message:
-    'the queue is encrypted and the leader has no key: set QUEEN_ENCRYPTION_KEY on every member',
-};
 
 const NOTHING_PUSHED: Pushed = { firstId: undefined, duplicates: [] };
 

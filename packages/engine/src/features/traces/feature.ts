@@ -1,16 +1,17 @@
 // Message traces as an engine feature: recording, expiry, and the deletion of a tenant's events.
 
-import { decodeUtf8, formatUuid, utf8Size } from '@queen-ts/base';
+import { decodeUtf8, encodeUtf8, formatUuid, utf8Size } from '@queen-ts/base';
 import type { CommandOf, Effect, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { byTenant, dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
+import { LEADER_LACKS_KEY, sealsTexts, sealText } from '../../state/sealed-text.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { refuseOverBudget } from '../quotas/state-growth.ts';
-import { TRACE_ROW, Traces } from './state.ts';
+import { purposeOf, TRACE_ROW, Traces } from './state.ts';
 import type { StoredTrace } from './state.ts';
 
 /** Traces are diagnostics: they must not leave KV, timers and streams without memory. */
@@ -94,13 +95,21 @@ function planTrace(
   const row = partition === undefined ? 0 : scope.partitionRow(partition);
   if (partition !== undefined && row === 0) return { kind: 'trace', traceId: undefined };
   const traces = state.feature(Traces);
+  const queue = scope.queueOf(row);
+  const sequence = traces.sequence + 1;
+  const data =
+    queue !== undefined && sealsTexts(state, queue)
+      ? sealText(state, scope.tenant, purposeOf(sequence), encodeUtf8(command.event.data))
+      : command.event.data;
+  if (data === undefined) return LEADER_LACKS_KEY;
   const event: StoredTrace = {
     ...command.event,
+    data,
     traceId: command.event.traceId ?? formatUuid(command.mintedId),
-    sequence: traces.sequence + 1,
+    sequence,
     createdUs: state.nowUs,
     partition: partition ?? 0,
-    queue: scope.queueOf(row)?.name ?? '',
+    queue: queue?.name ?? '',
     partitionName: row === 0 ? '' : state.partitions.names.nameText(row),
   };
   const text = JSON.stringify(event);

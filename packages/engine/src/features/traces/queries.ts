@@ -2,10 +2,11 @@
 
 import { isGranted } from '@queen-ts/protocol';
 import { scanRows } from '../../state/scans.ts';
+import { openText } from '../../state/sealed-text.ts';
 import { RESULT_ROW_BYTES } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { messageParts, numbersOf, TRACE_ROW, traceOf, Traces } from './state.ts';
+import { messageParts, numbersOf, purposeOf, TRACE_ROW, traceOf, Traces } from './state.ts';
 import type { StoredTrace } from './state.ts';
 
 /** A page ends early once its events have this size. */
@@ -116,7 +117,9 @@ export function* readMessageTraces(
 /** A response has each event twice, and most of its fields in two spellings. */
 function keptTrace(view: EngineView, value: Uint8Array): StoredTrace {
   view.keep(2 * (value.length + RESULT_ROW_BYTES));
-  return traceOf(value);
+  const event = traceOf(value);
+  const data = openText(view.state, view.scope.tenant, purposeOf(event.sequence), event.data);
+  return { ...event, data };
 }
 
 /** The share of the memory budget that the traces of all tenants use, in bytes. */

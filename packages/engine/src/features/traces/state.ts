@@ -167,3 +167,8 @@ function indexKeys(tenant: string, event: StoredTrace): IndexKeys[] {
 function orderOf({ sequence }: StoredTrace): string {
   return (Number.MAX_SAFE_INTEGER - sequence).toString(36).padStart(ORDER_DIGITS, '0');
 }
+
+/** What the sealed `data` of an event is bound to. */
+export function purposeOf(sequence: number): string {
+  return `trace ${sequence}`;
+}

@@ -1,5 +1,5 @@
-// Which commands must be sealed on their way to the leader, because they or their outcomes may hold an error or a stream's
-// state on an encrypted queue, or the data of an encrypted job. The node that asks may be behind, so what it does not know counts as encrypted.
+// Which commands must be sealed on their way to the leader, because they or their outcomes may hold a sealed text of an
+// encrypted queue, or the data of an encrypted job. The node that asks may be behind, so what it does not know counts as encrypted.
 
 import { DEFAULT_TENANT, RECEIPT } from '@queen-ts/protocol';
 import type { AckCommand, Command, SettleCommand } from '@queen-ts/protocol';
@@ -28,7 +28,8 @@ function isSecret(state: State, tenant: string, command: Command): boolean {
     return command.action !== 'cancel' && (isSecretId(state, tenant, command.id) ?? true);
   if (command.kind === 'jobs')
     return command.step !== undefined && (isSecretId(state, tenant, command.step.id) ?? true);
-  if (command.kind === 'streamCycle') {
+  if (command.kind === 'streamCycle' || command.kind === 'trace') {
+    if (command.partition === undefined) return false;
     const row = state.partitions.numbers.get(command.partition);
     return row === 0 || state.queueOf(row)?.options.encryptionEnabled !== false;
   }

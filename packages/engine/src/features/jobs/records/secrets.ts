@@ -3,7 +3,7 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { BrokerError, openPayload, SealBindings } from '@queen-ts/protocol';
-import type { PayloadOpener, Refused, SealedPayload } from '@queen-ts/protocol';
+import type { PayloadOpener, SealedPayload } from '@queen-ts/protocol';
 import type { ErrorText } from '../../../messaging/ack/error-text.ts';
 import { splitStack } from '../../../messaging/ack/error-text.ts';
 import { Routes } from '../../../state/routing/routes.ts';
@@ -15,14 +15,6 @@ type Secret = 'progress' | 'result' | 'error' | 'extra';
 
 /** The first byte of a binding. Those of messages start with 1, 2 or 3. */
 const BINDING = '\u0004';
-
-/** The refusal of data that the leader cannot seal. */
-export const LEADER_LACKS_KEY: Refused = {
-  kind: 'refused',
-  code: 'encryption_key_missing',
-  message:
-    'the job is encrypted and the leader has no key: set QUEEN_ENCRYPTION_KEY on every member',
-};
 
 export function hasCipher(state: State): boolean {
   return state.feature(Routes).cipherOf !== undefined;
