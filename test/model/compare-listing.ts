@@ -38,7 +38,7 @@ function compareQueue(view: QueueView, expected: ModelQueueView): void {
       deadLetter,
       unacked: pending + processing,
       processing,
-      completed: expected.completed.includes(completed) ? true : completed,
+      completed,
     },
     {
       createdUs: expected.createdUs,
@@ -49,7 +49,7 @@ function compareQueue(view: QueueView, expected: ModelQueueView): void {
       deadLetter: wanted.deadLetter,
       unacked: wanted.pending + wanted.processing,
       processing: wanted.processing,
-      completed: true,
+      completed: wanted.completed,
     },
     `listing of ${view.name}`,
   );

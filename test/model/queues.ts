@@ -69,9 +69,7 @@ export interface ModelQueueView {
   readonly options: QueueOptions;
   readonly partitions: number;
   readonly segments: number;
-  readonly messages: Readonly<Record<Exclude<CountName, 'completed'>, number>>;
-  /** Dead letters may be taken off partition by partition or for the whole queue. */
-  readonly completed: readonly number[];
+  readonly messages: Readonly<Record<CountName, number>>;
 }
 
 type CountName = 'total' | 'pending' | 'processing' | 'completed' | 'deadLetter';
@@ -95,12 +93,9 @@ function viewOf(queue: ModelQueue, nowUs: number): ModelQueueView {
       total: sum('total'),
       pending: sum('pending'),
       processing: sum('processing'),
+      completed: sum('completed'),
       deadLetter: queue.deadLetters.length,
     },
-    completed: [
-      sum('completed'),
-      Math.max(0, sum('total') - sum('pending') - sum('processing') - queue.deadLetters.length),
-    ],
   };
 }
 
@@ -143,7 +138,11 @@ function countsOf(
       return sum + Math.max(0, lease!.toExclusive - Math.max(next, logStart));
     }, 0);
   const processing = Math.min(leased, unacked);
-  const deadLetter = queue.deadLetters.filter((it) => it.partition === partition.name).length;
-  const completed = Math.max(0, total - unacked - deadLetter);
+  const letters = queue.deadLetters.filter((it) => it.partition === partition.name);
+  const isSettled = (offset: number) =>
+    cursors.size > 0 && offset >= logStart && offset < tailOf(partition) - unacked;
+  const completed =
+    total - unacked - new Set(letters.map((it) => it.offset).filter(isSettled)).size;
+  const deadLetter = letters.length;
   return { total, pending: unacked - processing, processing, completed, deadLetter };
 }

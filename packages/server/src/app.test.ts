@@ -116,8 +116,8 @@ describe('metrics', () => {
       'raft',
     ]);
     expect(body).toMatchObject({
-      requests: { total: 5, rate: 0 },
-      messages: { total: 50, rate: 0 },
+      requests: { total: 5, rate: 5 },
+      messages: { total: 50, rate: 50 },
       engine: 'raft',
       raft: { role: 'leader', term: 3 },
     });
