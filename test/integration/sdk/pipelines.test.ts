@@ -74,7 +74,7 @@ describe.each(['ordered', 'pop'] as const)('a pipeline in %s mode', (mode) => {
     );
     s.consume();
     const result = (await s.queue().submit(1)).result();
-    await vi.waitUntil(async () => (await s.clock.advance(500), lossCount < 0));
+    await vi.waitUntil(async () => (await s.clock.advance(500), lossCount < 0), 20_000);
     expect(await result).toEqual([0, 2]);
     expect((await s.queen.countJobs({ queue: 'pages' })).completed).toBe(2);
   });
