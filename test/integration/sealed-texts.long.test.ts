@@ -99,6 +99,18 @@ test('the data of a trace is sealed', async () => {
   expect(await s.files()).toEqual([]);
 });
 
+test.each([
+  ['plaintext', SECRET],
+  ['', '(not stored'],
+])('a node without a key, with QUEEN_ENCRYPTION_MISSING_KEY=%s', async (choice, stored) => {
+  const s = await start('ordered');
+  const [message] = await s.pop();
+  await s.restart({ QUEEN_ENCRYPTION_KEY: '', QUEEN_ENCRYPTION_MISSING_KEY: choice });
+  await s.post('/ack', ackOf(message, { status: 'failed', error: SECRET }));
+  const { failures } = await s.get(`${GROUP}/partitions/Default/explain`);
+  expect(failures.lastError).toContain(stored);
+});
+
 test('at cluster version 7, whose members could not open it, an error stays plain', async () => {
   const s = await start('ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: '7' });
   await s.fail(SECRET);

@@ -134,6 +134,7 @@ export class Replicas {
       payloads: this.payloads,
       limits: this.#limits,
       tableSeed: this.#engines,
+      storesPlaintextWithoutKey: true,
       blockCache: { recentBytes: bytes, lookedUpBytes: bytes },
       dedupMemory: { memoryBytesMax: bytes, sweepInserts: 1 },
     };

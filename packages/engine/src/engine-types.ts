@@ -33,6 +33,8 @@ export interface EngineOptions {
   readonly nextCronMs?: NextCronMs | undefined;
   /** Lets routes read and seal encrypted messages while this engine plans. Without it, those routes stall. */
   readonly routeCipherOf?: ((tenant: string) => RouteCipher) | undefined;
+  /** Without a key, stores the texts of an encrypted queue plain, as its node does with messages. */
+  readonly storesPlaintextWithoutKey?: boolean | undefined;
 }
 
 /** Opens one planning cycle: everything planned until it is closed becomes one log entry. */

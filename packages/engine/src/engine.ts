@@ -100,6 +100,7 @@ export class Engine {
     this.#site = this.#state.feature(SiteState);
     this.#routes = this.#state.feature(Routes);
     this.#routes.cipherOf = options.routeCipherOf;
+    this.#routes.isSealingWaived = !options.routeCipherOf && !!options.storesPlaintextWithoutKey;
     this.#context = new PlanContext(this.#state, options.limits, {
       applyEffect,
       features: this.#features,

@@ -170,6 +170,7 @@ export class Process implements StoreUser, Scheduler {
         rng: new Dice(world.seed, 1000 + id * 1000 + this.generation),
         scheduler: this,
         engineLimits,
+        storesPlaintextWithoutKey: true,
         // Each node spills ids at other moments, which nobody may notice.
         dedupMemory: { memoryBytesMax: id * 400, sweepInserts: id },
         limits,

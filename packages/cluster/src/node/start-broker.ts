@@ -77,6 +77,7 @@ export interface BrokerOptions {
   /** Evaluates the cron expressions of schedules while this node leads. */
   readonly nextCronMs?: EngineOptions['nextCronMs'];
   readonly routeCipherOf?: EngineOptions['routeCipherOf'];
+  readonly storesPlaintextWithoutKey?: boolean | undefined;
   readonly limits: BrokerLimits;
   /** Limits of log retention and snapshot transfer; {@link LOG_LIMITS_DEFAULT} if absent. */
   readonly logLimits?: LogLimits;
@@ -219,7 +220,14 @@ function listenersOf(
 }
 
 function engineOptionsOf(
-  { engineLimits, dedupMemory = {}, nextCronMs, routeCipherOf, rng }: BrokerOptions,
+  {
+    engineLimits,
+    dedupMemory = {},
+    nextCronMs,
+    routeCipherOf,
+    storesPlaintextWithoutKey,
+    rng,
+  }: BrokerOptions,
   payloads: PayloadReader,
 ): EngineOptions {
   return {
@@ -229,6 +237,7 @@ function engineOptionsOf(
     dedupMemory,
     nextCronMs,
     routeCipherOf,
+    storesPlaintextWithoutKey,
   };
 }
 

@@ -29,7 +29,8 @@ export const LEADER_LACKS_KEY: Refused = {
 export function sealsTexts(state: State, queue: QueueState): boolean {
   return (
     queue.base.options.encryptionEnabled &&
-    state.clusterVersion >= versionOfCapability('sealedTexts')
+    state.clusterVersion >= versionOfCapability('sealedTexts') &&
+    !state.feature(Routes).isSealingWaived
   );
 }
 

@@ -285,6 +285,7 @@ export function memberOptions(
       log.error({ err, retryInSeconds: retryInUs / 1_000_000 }, CHECKPOINT_FAILED),
     nextCronMs,
     routeCipherOf: routeCiphers(config),
+    storesPlaintextWithoutKey: config.storesPlaintextWithoutKey,
     engineLimits: {
       ...ENGINE_LIMITS_DEFAULT,
       entryBytesMax: Math.min(config.entryBytesMax, ENGINE_LIMITS_DEFAULT.entryBytesMax),

@@ -71,6 +71,8 @@ export class Routes {
   readonly resumable = new Set<Route>();
   /** Undefined on a node without a key. */
   cipherOf: ((tenant: string) => RouteCipher) | undefined = undefined;
+  /** This node has no key, and its operator accepts plain text. */
+  isSealingWaived = false;
 
   /** The routes that wait for a queue of this name. */
   waitingFor({ tenant, name }: Pick<QueueState, 'tenant' | 'name'>): Route[] {

@@ -12,12 +12,13 @@ import { CASES, createOwnedData, SECRET } from '../../testing/isolation-cases.ts
 const PLAIN = {
   kv: ['kv', 'not [encrypted]'],
   locks: ['locks', 'not [encrypted]'],
-  trace: ['traces', '`data` is not encrypted'],
   pausePartition: ['limits-and-pauses', 'it is not encrypted'],
   pausePoolKey: ['pools', 'it is not encrypted'],
   setPause: ['limits-and-pauses', 'it is not encrypted'],
-  streamCycle: ['streams', 'State is not'],
 };
+
+/** The leader seals these, which test/integration/sealed-texts.long.test.ts checks. */
+const SEALED_LATER = ['trace', 'streamCycle'];
 
 /** Those that seal what they store, or copy what is sealed. */
 const OTHERS = [
@@ -55,8 +56,9 @@ test('every command that stores data is known to be plain or not @slow', async (
     const ask = async (...call) => JSON.parse((await send({ tenant: id }, call)).text || '{}');
     await ask(...CASES[id][0](await createOwnedData(ask)));
   }
-  expect([...storing].toSorted()).toEqual([...Object.keys(PLAIN), ...OTHERS].toSorted());
-  expect([...plain].toSorted()).toEqual(Object.keys(PLAIN).toSorted());
+  const sentPlain = [...Object.keys(PLAIN), ...SEALED_LATER];
+  expect([...storing].toSorted()).toEqual([...sentPlain, ...OTHERS].toSorted());
+  expect([...plain].toSorted()).toEqual(sentPlain.toSorted());
 });
 
 test.each(Object.values(PLAIN))(
