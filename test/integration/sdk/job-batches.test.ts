@@ -47,6 +47,18 @@ describe.each(['ordered', 'pop'] as const)('a batch handler in %s mode', (mode) 
     },
   );
 
+  test.each([
+    [[1, 2, 3], (messages) => messages.map(({ data }) => data)],
+    [[undefined, undefined, undefined], () => {}],
+    [[undefined, undefined, undefined], () => Promise.reject(new Error('after the ack'))],
+  ])('that acks first still ends the waits with what it returns (%#)', async (results, end) => {
+    const { ends, letters } = await run(async (messages, queen) => {
+      await queen.transaction().ack(messages).commit();
+      return end(messages);
+    });
+    expect([ends, await letters()]).toEqual([results, []]);
+  });
+
   test('that acks may return anything', async () => {
     const { ends, letters } = await run(
       async (messages, queen) => {

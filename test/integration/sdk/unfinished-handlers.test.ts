@@ -63,6 +63,21 @@ describe.each(['ordered', 'pop', 'priorities'])('%s', (kind) => {
   );
 });
 
+test('a handler that has timed out can no longer commit', async () => {
+  const { queen, queue, clock, explain } = await scene(1, { backoffMs: [60_000] });
+  let committed;
+  void queue()
+    .each()
+    .timeout('1s')
+    .consume(async (message) => {
+      await clock.sleep(5000);
+      const transaction = queen.transaction().ack(message).queue('out').send(1);
+      committed = await transaction.commit().catch(({ code }) => code);
+    });
+  await clock.advance(10_000);
+  expect([committed, (await explain()).pending]).toEqual(['rejected_ack', 1]);
+});
+
 test('a job whose handler blocks beyond its timeout fails, and its result is dropped', async () => {
   const parts = await scene(0, { retryLimit: 0 });
   let blockedMs = 0;

@@ -57,6 +57,8 @@ export class Claim {
   overrun: QueenError | undefined;
   /** The message of the submitted job whose handler runs now. */
   runningJob: Message | undefined;
+  /** For the jobs whose batch handler runs now, by transaction id: whether an ack has said that a result follows. */
+  runningBatch: Map<string, boolean> | undefined;
   /** The latest automatic ack with a job's result, while it is in flight. No other ack may overtake it. Never rejects. */
   storing: Promise<void> | undefined;
   /** Why the ack with a job's result failed. A later ack would complete that job without it. */
@@ -172,11 +174,11 @@ export class Claims {
     for (const claim of held) claim.holder?.beforeOwnAck(claim);
     for (const [i, item] of items.entries()) {
       // What the handler of a job returns is its result, also after the handler's own ack.
-      if (
-        item.status === 'completed' &&
-        claims[i]?.runningJob?.transactionId === item.transactionId
-      )
-        item.jobMembers ??= ',"resultFollows":true';
+      if (item.status !== 'completed' || item.jobMembers !== undefined) continue;
+      const { runningJob, runningBatch } = claims[i] ?? {};
+      if (runningBatch?.has(item.transactionId)) runningBatch.set(item.transactionId, true);
+      else if (runningJob?.transactionId !== item.transactionId) continue;
+      item.jobMembers = ',"resultFollows":true';
     }
     const run = async (): Promise<Result> => {
       for (const claim of held) {

@@ -5,7 +5,7 @@ import { isError, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { Attempt, CANCELLED, SUSPENDED } from '../features/jobs/attempt.ts';
 import type { AttemptHost, Cancellations } from '../features/jobs/attempt.ts';
-import { isJob, takeResults, UnmatchedResults } from '../features/jobs/batch-results.ts';
+import { isJob, JobBatch, UnmatchedResults } from '../features/jobs/batch-results.ts';
 import type { ResultSpan } from '../features/jobs/batch-results.ts';
 import { namedJobOf } from '../features/jobs/own-acks.ts';
 import { invalidPayload } from '../input/schema.ts';
@@ -266,10 +266,10 @@ export class Job implements ClaimHolder, ContextOwner {
         ? undefined
         : new Attempt(this.#host, jobId, spans[0]!, (this.#context = new Context(this)));
     let failure: Failure | undefined;
-    let acks: readonly ResultSpan[] = spans;
+    const batch = !each && isJobSpan(spans[0]!) ? new JobBatch(this.#host, spans) : undefined;
     try {
       const result = await (attempt === undefined
-        ? this.#callHandler(input)
+        ? this.#call(input, batch)
         : this.#attempt(attempt, input));
       if (attempt !== undefined) this.#context = new Context(this);
       if (result === SUSPENDED) return undefined;
@@ -277,8 +277,6 @@ export class Job implements ClaimHolder, ContextOwner {
         this.#skip(spans[0]!);
         return undefined;
       }
-      if (!each && result !== undefined && isJobSpan(spans[0]!))
-        acks = await takeResults(this.#host, spans, result);
       if (onSuccess !== undefined) await onSuccess(input as never, result);
     } catch (error) {
       failure = { error };
@@ -287,6 +285,7 @@ export class Job implements ClaimHolder, ContextOwner {
       if (error !== GIVE_BACK) await this.#reportFailure(input, error);
     }
     const hasCallback = onError !== undefined || (onSuccess !== undefined && failure === undefined);
+    const acks: readonly ResultSpan[] = batch?.acks ?? spans;
     for (const span of acks) {
       const { claim, jobMembers = attempt?.jobMembers } = span;
       const verdict =
@@ -302,6 +301,12 @@ export class Job implements ClaimHolder, ContextOwner {
       }
     }
     return failure;
+  }
+
+  #call(input: Message | Message[], batch: JobBatch | undefined): unknown {
+    return batch === undefined
+      ? this.#callHandler(input)
+      : batch.run(() => this.#callHandler(input));
   }
 
   /** Calls the handler for a submitted job. */
