@@ -91,7 +91,7 @@ describe('seeking', () => {
   it('takes the lease of whoever is at work', async () => {
     await push(1);
     const batch = await broker.client.pop(queue, { consumerGroup: group });
-    await send('POST', `/${group}/queues/${queue}/seek`);
+    await send('POST', `/${group}/queues/${queue}/seek`, { toEnd: true });
     const [message] = batch?.messages ?? [];
     const [verdict] = await broker.client.ack(
       [
@@ -126,7 +126,12 @@ describe('seeking', () => {
   });
 
   it('finds nothing where nothing is', async () => {
-    const missing = await send<object>('POST', `/${group}/queues/${queue}/seek`, undefined, 404);
+    const missing = await send<object>(
+      'POST',
+      `/${group}/queues/${queue}/seek`,
+      { toEnd: true },
+      404,
+    );
     expect(missing).toMatchObject({ success: false, partitionsUpdated: 0 });
   });
 });

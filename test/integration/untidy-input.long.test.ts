@@ -89,6 +89,8 @@ describe('a destructive route refuses a near miss of a filter', () => {
     ['DELETE /dlq?queue=q&group=other', undefined, 'did you mean "consumerGroup"'],
     ['DELETE /dlq?queue=q&consumer_group=other', undefined, 'consumerGroup'],
     ['DELETE /dlq?queue=q&partition=p', undefined, 'no such filter'],
+    ['DELETE /dlq?queue=q&consumerGroup=', undefined, 'consumerGroup is empty'],
+    [`POST ${GROUP}/seek`, undefined, 'no seek target'],
     ['DELETE /dlq?queue=q&dry_run=1', undefined, 'dry_run'],
     ['DELETE /dlq?queue=q', { consumerGroup: 'other' }, 'belongs in the query'],
     ['DELETE /dlq?queue=q', 'consumerGroup=other', 'belongs in the query'],
@@ -149,18 +151,6 @@ describe('a destructive route refuses a near miss of a filter', () => {
     expect(json.error).toContain('"expect"');
     expect((await send('GET /kv/n/k')).json.found).toBe(true);
   });
-
-  test('a purge with an empty consumerGroup says that it covers every group', async () => {
-    const request = 'DELETE /dlq?queue=q&consumerGroup=';
-    expect((await send(request, undefined, STRICT)).status).toBe(400);
-    const { json, warning } = await send(request);
-    expect([json.deleted, warning]).toEqual([1, expect.stringContaining('every group')]);
-  });
-
-  test('a seek without a target says that it goes to the end', async () => {
-    const { json, warning } = await send(`POST ${GROUP}/seek`);
-    expect([json.seekToEnd, warning]).toEqual([true, expect.stringContaining('goes to the end')]);
-  });
 });
 
 describe('an ack that reports a failure outside status', () => {
@@ -179,6 +169,8 @@ describe('an ack that reports a failure outside status', () => {
       { ...ack, ...failure, ...group },
       { acknowledgments: [{ ...ack, ...failure }], ...group },
       { acknowledgments: [ack], ...failure, ...group },
+      { ...ack, error: 'boom', ...group },
+      { acknowledgments: [{ ...ack, error: 'boom' }], ...group },
       { acknowledgments: [ack], status: 'failed', ...group },
     ]) {
       const { json } = await send('POST /ack', body);
@@ -187,6 +179,15 @@ describe('an ack that reports a failure outside status', () => {
     const operations = [{ type: 'ack', ...ack, ...failure, ...group }];
     expect((await send('POST /transaction', { operations })).json.success).toBe(false);
     expect(await isRedelivered(ack)).toBe(true);
+  });
+
+  test('an error without a status completes nothing in a transaction or an ephemeral queue', async () => {
+    const ack = await leasedAck();
+    const operations = [{ type: 'ack', ...ack, error: 'boom', consumerGroup: 'g' }];
+    expect((await send('POST /transaction', { operations })).json.success).toBe(false);
+    expect(await isRedelivered(ack)).toBe(true);
+    const acks = [{ id: 'x', error: 'boom' }];
+    expect((await send('POST /ephemeral/ack', { queue: 'e', acks })).status).toBe(400);
   });
 
   test.each(failures)('is refused on an ephemeral queue: %j', async (failure) => {
@@ -258,15 +259,52 @@ const ephemeral = (message: object, more = {}) => ({
 });
 const transaction = (fields: object) => ({ operations: [{ type: 'push', ...items(fields) }] });
 
-const WARNED: [request: string, body: unknown, warning: string][] = [
+const REFUSED: [request: string, body: unknown, error: string][] = [
   ['GET /pop/queue/q?group=billing', undefined, '"group": did you mean "consumerGroup"?'],
-  ['GET /pop/queue/q?consumerGroup=g&subscriptionMode=latest', undefined, '"latest"'],
-  ['GET /pop/queue/q?subscriptionMode=new', undefined, 'without a consumerGroup'],
-  ['GET /pop/queue/q?batch=1&batch=5', undefined, 'batch is repeated'],
   ['GET /ephemeral/pop?queue=e&consumerGroup=g', undefined, 'did you mean "group"?'],
   ['GET /resources/queues?Namespace=n', undefined, 'did you mean "namespace"?'],
   ['POST /push', items({}, { transaction_id: 't' }), 'items[1]: did you mean "transactionId"?'],
   ['POST /push', { ...items({}), partition: 'p' }, 'unknown field "partition"'],
+  ['POST /transaction', transaction({ transaction_id: 't' }), 'operations[0].items[0]'],
+  ['POST /ephemeral/push', ephemeral({ partition: 'p' }), '"partition" in messages[0]'],
+  ['POST /configure', configure({ lease_time: 5 }), 'did you mean "leaseTime"?'],
+  ['POST /configure', { ...configure({}), leaseTime: 5 }, 'move it into "options"'],
+  ['POST /ack', { transactionId: 't', partitionId: '1', group: 'g' }, '"consumerGroup"?'],
+  ['POST /lease/x/extend?seconds=900', undefined, 'seconds belongs in the JSON body'],
+  ['POST /fetch', { entries: [], max_wait_ms: 5 }, 'did you mean "maxWaitMs"?'],
+  ['POST /push', items({ partition: 'a', partitionKey: 'a' }, { partitionKey: 'b' }), 'items[1]'],
+  ['POST /push', items({ priority: 10 }), 'from 0 to 9'],
+  ['POST /transaction', transaction({ priority: 'high' }), 'from 0 to 9'],
+  ['POST /jobs', { jobs: items({ priority: -1 }).items }, 'from 0 to 9'],
+  ['POST /ack/batch', { acknowledgments: [], error: 'boom' }, 'send it in each item'],
+  ['PUT /schedules/s', { queue: 'q', payload: 1, cron: '0 0 9 ? * 2' }, 'write their names'],
+];
+
+describe('what was plainly meant is refused', () => {
+  test.each(REFUSED)('%s %j', async (request, body, error) => {
+    const refused = await send(request, body);
+    expect([refused.status, refused.json.error]).toEqual([400, expect.stringContaining(error)]);
+    expect(await queueNames()).toEqual([]);
+    expect((await send('GET /ephemeral/queues')).json.count).toBe(0);
+  });
+
+  test.each(['ordered', 'pop'])('an ack may repeat a whole message in %s mode', async (mode) => {
+    await push({ headers: { a: 'b' } }, {});
+    await send(`PUT ${GROUP}/mode`, { mode });
+    const [first, second] = await pop('consumerGroup=g');
+    expect((await send('POST /ack', first)).json).toMatchObject([{ success: true }]);
+    const batch = { acknowledgments: [second], consumerGroup: 'g' };
+    expect((await send('POST /ack/batch', batch)).json).toMatchObject([{ success: true }]);
+  });
+});
+
+const WARNED: [request: string, body: unknown, warning: string][] = [
+  ['GET /pop/queue/q?consumerGroup=g&group=g', undefined, '"group"'],
+  ['POST /push', items({ partitionId: '7', partition: 'p' }), '"partitionId"'],
+  ['POST /push', items({ transaction_id: null }), '"transaction_id"'],
+  ['GET /pop/queue/q?consumerGroup=g&subscriptionMode=latest', undefined, '"latest"'],
+  ['GET /pop/queue/q?subscriptionMode=new', undefined, 'without a consumerGroup'],
+  ['GET /pop/queue/q?batch=1&batch=5', undefined, 'batch is repeated'],
   [
     'POST /push',
     '{"items":[{"queue":"q","payload":1,"payload":2}]}',
@@ -274,21 +312,13 @@ const WARNED: [request: string, body: unknown, warning: string][] = [
   ],
   ['POST /push', items({ partition: '..' }), 'partition ".." cannot be used in a URL path'],
   ['POST /push', items({ queue: '.' }), 'queue "." cannot be used in a URL path'],
-  ['POST /transaction', transaction({ transaction_id: 't' }), 'operations[0].items[0]'],
   ['POST /transaction', transaction({ partition: '..' }), 'URL path'],
-  ['POST /ephemeral/push', ephemeral({ partition: 'p' }), '"partition" in messages[0]'],
   ['POST /ephemeral/push', ephemeral({}, { partition: '..' }), 'URL path'],
-  ['POST /configure', configure({ lease_time: 5 }), 'did you mean "leaseTime"?'],
-  ['POST /configure', { ...configure({}), leaseTime: 5 }, 'move it into "options"'],
   ['POST /configure', configure({ retryDelay: 2000 }), 'retryDelay has no effect: use backoffMs'],
   ['POST /configure', { queue: 'q', priority: 3 }, 'priority has no effect'],
   ['POST /configure', configure({ ttl: 60 }), 'ttl has no effect'],
   ['POST /configure', configure({ maxSize: 9 }), 'maxSize has no effect'],
-  ['POST /ack', { transactionId: 't', partitionId: '1', group: 'g' }, '"consumerGroup"?'],
-  ['POST /ack', { transactionId: 't', partitionId: '1', error: 'boom' }, 'error is ignored'],
   ['POST /lease/x/extend', { seconds: '15m' }, 'seconds "15m" is not a number'],
-  ['POST /lease/x/extend?seconds=900', undefined, 'seconds belongs in the JSON body'],
-  ['POST /fetch', { entries: [], max_wait_ms: 5 }, 'did you mean "maxWaitMs"?'],
 ];
 
 describe('what is ignored is reported', () => {

@@ -109,7 +109,7 @@ export class Queen implements AsyncDisposable {
     this.tokens = new Tokens(connection.http);
     this.kv = new Kv(connection);
     this.locks = new Locks(connection.http, this.kv);
-    this.schedules = new Schedules(connection.http, connection.log);
+    this.schedules = new Schedules(connection.http);
     this.streams = new StreamAdmin(connection.http);
     this.#lockParts = { connection, locks: this.locks, holders: this.#holders };
     ATTACHMENTS.set(this, { connection, dependents: this.#dependents });

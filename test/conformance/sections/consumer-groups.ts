@@ -370,9 +370,9 @@ const seeking: readonly Rule[] = [
     await seek(scene, { toEnd: true });
     expect(await popGroup(scene)).toEqual([]);
   }),
-  rule('§9 a seek without a body goes to the end', async (scene) => {
+  rule('§9 a seek without a body is a 400', async (scene) => {
     await reading(scene);
-    expect(await seek(scene, undefined)).toMatchObject({ seekToEnd: true });
+    expectKeys(await seek(scene, undefined, 400), 'success error');
   }),
   rule('§9 toEnd wins over a timestamp', async (scene) => {
     await reading(scene);

@@ -1239,7 +1239,10 @@ export interface ScheduleDetail {
   readonly createdAt: string;
   /** When its definition last changed. */
   readonly updatedAt: string;
-  /** Set if other schedulers read the cron expression differently. */
+  /**
+   * Set if other schedulers read the stored cron expression differently. A PUT refuses such an
+   * expression.
+   */
   readonly warning?: string;
   /** The next five occurrences; empty while paused. */
   readonly nextRuns: string[];
@@ -1267,8 +1270,6 @@ export interface ScheduleResult {
   readonly transactionId?: string;
   /** Of the job that a run submitted. */
   readonly jobId?: string;
-  /** Set if other schedulers read the cron expression differently. */
-  readonly warning?: string;
 }
 
 /** A schedule without its message. */
@@ -1305,7 +1306,10 @@ export interface ScheduleRow {
   readonly createdAt: string;
   /** When its definition last changed. */
   readonly updatedAt: string;
-  /** Set if other schedulers read the cron expression differently. */
+  /**
+   * Set if other schedulers read the stored cron expression differently. A PUT refuses such an
+   * expression.
+   */
   readonly warning?: string;
 }
 

@@ -1,7 +1,6 @@
 // Schedules: messages that the broker appends again and again, by a cron expression or at an interval.
 
 import type { ScheduleDetail, ScheduleList, ScheduleResult } from '../admin/responses.ts';
-import type { Log } from '../core/log.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api, queryString } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
@@ -63,11 +62,9 @@ export interface ScheduleListOptions {
 /** The schedules of the caller's tenant. A call for one that does not exist rejects with `schedule_not_found`. */
 export class Schedules {
   readonly #http: HttpClient;
-  readonly #log: Log | undefined;
 
-  constructor(http: HttpClient, log?: Log) {
+  constructor(http: HttpClient) {
     this.#http = http;
-    this.#log = log;
   }
 
   /**
@@ -91,15 +88,12 @@ export class Schedules {
       job,
     });
     const body = `${fields.slice(0, -1)},"payload":${encodePayload(options.payload)}}`;
-    const result = await this.#http.send<ScheduleResult>({
+    return this.#http.send<ScheduleResult>({
       method: 'PUT',
       path: api`/schedules/${name}`,
       body,
       repeat: 'keyed',
     });
-    // Only the level `error` shows by default.
-    if (result.warning !== undefined) this.#log?.('error', result.warning, { schedule: name });
-    return result;
   }
 
   /** Reads a schedule with its message and its next runs. */

@@ -18,6 +18,8 @@ import { quoted } from './warning.ts';
 /** The longest escape, literal or character. */
 const TOKEN_BYTES_MAX = 6;
 
+const PRIORITY_BYTES_MAX = 32;
+
 /** The known parts of a JSON value. With neither `fields` nor `element` it may be anything. */
 export interface BodyShape {
   /** Present where the value may be an object with named fields. */
@@ -74,9 +76,11 @@ export interface BodyReviewer {
   readonly ignoresUnknownFields?: boolean;
   unknownField(field: SentField): void;
   repeatedField(field: SentField): void;
+  /** Follows an object with an unknown or repeated field. `has` tells which of its `known` names it has. */
+  endOfObject?(known: readonly string[], has: (name: string) => boolean): void;
   /** `name` is the value of the field `field`; it may be odd. */
   name(field: string, name: string): void;
-  /** The `priority` of a message is not one, so its parser ignores it. */
+  /** The `priority` of a message is not one. */
   invalidPriority?(field: SentField): void;
 }
 
@@ -209,6 +213,10 @@ class Walk {
       }
       at = scanner.nextMember(end);
     }
+    if (unusedCount > 0) {
+      const { names } = fields;
+      this.#reviewer.endOfObject?.(names, (name) => lastSeen[names.indexOf(name)] === start);
+    }
     return at === FAILED ? FAILED : scanner.position;
   }
 
@@ -257,7 +265,7 @@ class Walk {
 
   #checkPriority(field: SentField): void {
     const { value } = field;
-    const document = value.length > TOKEN_BYTES_MAX ? undefined : readDocument(value);
+    const document = value.length > PRIORITY_BYTES_MAX ? undefined : readDocument(value);
     if (document?.ok !== true || priorityIn(document.value) === undefined)
       this.#reviewer.invalidPriority?.(field);
   }

@@ -7,7 +7,6 @@ export type WarningKind =
   | 'ignored_value'
   | 'dot_name'
   | 'name_spelling'
-  | 'cron_dialect'
   | 'encryption_off'
   | 'option_conflict';
 

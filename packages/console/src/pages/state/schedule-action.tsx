@@ -43,8 +43,8 @@ function ScheduleDialog(): ReactNode {
     const timing = isCron
       ? { cron: when, timezone: form.timezone.trim() || undefined }
       : { every: when };
-    const { warning = '' } = await queen.schedules.put(name, { ...message, ...timing });
-    return `Created the schedule ${name}. ${warning}`.trim();
+    await queen.schedules.put(name, { ...message, ...timing });
+    return `Created the schedule ${name}.`;
   };
   return (
     <Confirm title="New schedule" verb="Create" run={run}>

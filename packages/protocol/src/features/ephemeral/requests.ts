@@ -85,7 +85,7 @@ const PUSH_NAMES = new NameSet(['queue', 'partition', 'messages']);
 const MESSAGE_NAMES = new NameSet(['payload']);
 const ACK = { QUEUE: 0, GROUP: 1, ACKS: 2 } as const;
 const ACK_NAMES = new NameSet(['queue', 'group', 'acks']);
-const ITEM = { ID: 0, STATUS: 1 } as const;
+const ITEM = { ID: 0, STATUS: 1, ERROR: 2 } as const;
 const ITEM_NAMES = new NameSet(['id', 'status', 'error']);
 
 /** Reads a push. Unknown members are ignored; of repeated ones the last counts. */
@@ -142,10 +142,10 @@ export function parseEphemeralAck(body: Uint8Array, findings?: Findings): Epheme
       const end = item.read(scanner, at);
       if (end === FAILED) return end;
       if (!item.isString(body, ITEM.ID)) return 'needs "id" (as the pop gave it)';
+      const hasError = !item.isNone(body, ITEM.ERROR) && !item.isEmptyString(body, ITEM.ERROR);
       if (
         item.isNone(body, ITEM.STATUS) &&
-        scanner.needsReview &&
-        hintsAtFailure(scanner, at, ITEM_NAMES)
+        (hasError || (scanner.needsReview && hintsAtFailure(scanner, at, ITEM_NAMES)))
       ) {
         return 'reports a failure, but not in "status" (completed, failed or retry)';
       }

@@ -11,10 +11,7 @@ export function priorityIn(value: Parameters<typeof readInteger>[0]): number | u
   return priority >= 0 && priority <= POOL_LIMITS.priorityMax ? priority : undefined;
 }
 
-/**
- * Releases up to 0.5.0 accepted any value in this field and ignored it. So an invalid one is not refused: it counts
- * as 0, and the review of the body warns about it.
- */
+/** An invalid value asks for the review of the body, which refuses the request. */
 export function readPriority(
   value: Parameters<typeof readInteger>[0],
   scanner: JsonScanner,

@@ -11,7 +11,8 @@ const TEXTS: Readonly<Record<number, string>> = {
   [ACK_ERROR.UNRESOLVABLE]:
     'unresolvable transactionId: no such message is waiting for this group in the partition, ' +
     'or it is already committed; send the consumerGroup of the pop',
-  [ACK_ERROR.UNKNOWN_STATUS]: 'unknown status: send "completed", "failed", "retry" or "dlq"',
+  [ACK_ERROR.UNKNOWN_STATUS]:
+    'missing or unknown status: send "completed", "failed", "retry" or "dlq"',
   [ACK_ERROR.TOO_MUCH]:
     'the ack request is too large: this message was not settled and may be delivered again; ' +
     'send fewer items at a time',

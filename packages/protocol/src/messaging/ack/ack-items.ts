@@ -118,8 +118,6 @@ export class AckItems {
 
   /** The status of an item that has none; {@link clear} leaves it alone. */
   absentStatus: AckStatus = ACK_STATUS.COMPLETED;
-  /** Whether an item has an `error` but no `status`. */
-  hasErrorWithoutStatus = false;
   /** Whether an item without a receipt has a `delayMs` that is not a number. */
   hasInvalidDelay = false;
   /** Whether an item has a report, and a transaction id that no job has. */
@@ -152,7 +150,6 @@ export class AckItems {
   clear(): void {
     this.count = 0;
     this.problem = undefined;
-    this.hasErrorWithoutStatus = false;
     this.hasInvalidDelay = false;
     this.hasStrayReport = false;
     this.#reports = undefined;
@@ -449,9 +446,8 @@ export class AckItems {
       return ACK_STATUS.UNKNOWN;
     }
     const { bytes } = scanner;
-    this.hasErrorWithoutStatus ||=
-      !spans.isNone(bytes, FIELD.ERROR) && !spans.isEmptyString(bytes, FIELD.ERROR);
-    return this.absentStatus;
+    const hasError = !spans.isNone(bytes, FIELD.ERROR) && !spans.isEmptyString(bytes, FIELD.ERROR);
+    return hasError ? ACK_STATUS.UNKNOWN : this.absentStatus;
   }
 
   /** The `status` of `spans`. Absent and null mean `completed`. A value that is not a string is an unknown status. */

@@ -3,17 +3,11 @@
 
 import { folded, isMisspelling } from '../../input/nearest-name.ts';
 import { readBoolean } from '../../input/values.ts';
-import { ignoredValue } from '../../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../../json/characters.ts';
 import { readScalar } from '../../json/document.ts';
 import type { JsonScanner } from '../../json/scanner.ts';
 import { textStartAt } from '../../json/strings.ts';
 import type { NameSet } from '../../json/strings.ts';
-
-/** The warning about an item that gives a reason for a failure but reports none. */
-export const ERROR_WITHOUT_STATUS = ignoredValue(
-  'error is ignored, because an ack without status completes its message: send "status":"failed"',
-);
 
 /** A longer name or value is none of the words below, so no more of it is decoded. */
 const WORD_LENGTH_MAX = 64;

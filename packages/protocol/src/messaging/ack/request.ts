@@ -1,5 +1,5 @@
 // `POST /api/v1/ack` and `/ack/batch` (wire contract §3): one parser, either path takes either
-// body. Only malformed JSON, a non-object and an over-long group fail the request; everything else
+// body. Only malformed JSON, a non-object, a misplaced field and an over-long group fail the request; everything else
 // that is wrong fails its item.
 
 import { utf8Size } from '@queen-ts/base';
@@ -22,7 +22,7 @@ import { QUEUE_MODE_GROUP } from '../../limits.ts';
 import { INVALID_DELAY } from './ack-delay.ts';
 import { ACK_FIELD_NAMES, AckItems, NAMES_AROUND_ITEM } from './ack-items.ts';
 import type { SentReceipt } from './ack-items.ts';
-import { ERROR_WITHOUT_STATUS, hintsAtFailure } from './ack-status.ts';
+import { hintsAtFailure } from './ack-status.ts';
 
 const CONSUMER_GROUP = ACK_FIELD_NAMES.length;
 const ACKNOWLEDGMENTS = CONSUMER_GROUP + 1;
@@ -91,7 +91,6 @@ export function parseAck(
   try {
     const result = read(items, context, findings);
     if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
-    if (items.hasErrorWithoutStatus) findings?.warn(ERROR_WITHOUT_STATUS);
     if (items.hasStrayReport) findings?.warn(REPORT_WITHOUT_JOB);
     if (items.hasInvalidDelay) findings?.warn(INVALID_DELAY);
     return result;
@@ -132,8 +131,10 @@ function read(
   if (error !== undefined) return refuse('name_too_long', error);
   if (namedGroup === undefined && !top.isNone(body, CONSUMER_GROUP)) findings?.warn(NO_GROUP_NAME);
   if (nameWarning('consumerGroup', group) !== undefined) scanner.needsReview = true;
-  if (isBatch) checkBesideBatch(items, { top, hashKey }, findings);
-  else {
+  if (isBatch) {
+    const misplaced = checkBesideBatch(items, { top, hashKey }, findings);
+    if (misplaced !== undefined) return misplaced;
+  } else {
     items.clear();
     items.add(top, scanner.skipSpace(0), hashKey);
     if (items.problem !== undefined) return items.problem;
@@ -185,21 +186,22 @@ function checkBesideBatch(
   items: AckItems,
   { top, hashKey }: { readonly top: MemberSpans; readonly hashKey: HashKey },
   findings: Findings | undefined,
-): void {
+): Refused | undefined {
   const { scanner } = items;
   let hasOthers = scanner.needsReview;
   for (let field = 0; field < ACK_FIELD_NAMES.length; field++) {
     if (top.isNone(scanner.bytes, field)) continue;
     hasOthers = true;
-    const fix = 'send it in each item';
-    findings?.warn(
-      ignoredValue(`${ACK_FIELD_NAMES[field]} is ignored beside "acknowledgments": ${fix}`),
-    );
+    const name = ACK_FIELD_NAMES[field];
+    const message = `${name} has no effect beside "acknowledgments": send it in each item`;
+    if (name === 'error' || name === 'delayMs') return refuse('bad_request', message);
+    findings?.warn(ignoredValue(message));
   }
   const isFailure =
     items.status(top) !== ACK_STATUS.COMPLETED ||
     (hasOthers && hintsAtFailure(scanner, scanner.skipSpace(0), NAMES_AROUND_ITEM));
-  if (!isFailure) return;
+  if (!isFailure) return undefined;
   items.absentStatus = ACK_STATUS.UNKNOWN;
   items.readBatch(top.starts[ACKNOWLEDGMENTS]!, hashKey);
+  return undefined;
 }

@@ -81,7 +81,7 @@ const ROWS: Readonly<Record<ReceiptCode, readonly [name: string, text: string]>>
   ],
   [RECEIPT_CODE.UNKNOWN_STATUS]: [
     'unknown_status',
-    'unknown status: send "completed", "failed", "retry" or "dlq"',
+    'missing or unknown status: send "completed", "failed", "retry" or "dlq"',
   ],
   [RECEIPT_CODE.TOO_MUCH]: [
     'too_much',

@@ -12,7 +12,7 @@ import type { Findings } from '../../input/warning.ts';
 import { isJsonObject, readDocument } from '../../json/document.ts';
 import { shown } from '../../json/shown.ts';
 import { LABEL_BYTES_MAX } from '../../limits.ts';
-import { warnOfOptions } from './configure-warnings.ts';
+import { misplacedOption, warnOfOptions } from './configure-warnings.ts';
 import { readOption } from './option-value.ts';
 import { QUEUE_OPTION_NAMES } from './queue-options.ts';
 import type { QueueOptionName, QueueOptionsPatch } from './queue-options.ts';
@@ -58,6 +58,9 @@ export function parseConfigure(
   }
   const options = readOptions(request);
   if (!options.ok) return options.refusal;
+  const misplaced = misplacedOption(request);
+  if (misplaced !== undefined)
+    return refuse('bad_request', `${misplaced} stands beside "options": move it into "options"`);
   const longTarget = queueNameError(context, options.patch.deadLetterNoticeQueue ?? '');
   if (longTarget !== undefined)
     return refuse('name_too_long', `deadLetterNoticeQueue: ${longTarget}`);

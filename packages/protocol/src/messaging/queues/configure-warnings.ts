@@ -1,4 +1,4 @@
-// Warnings about a valid configuration: options that have no effect, and options in the wrong place.
+// Finds the options of a configuration that have no effect, or stand in the wrong place.
 
 import { readInteger } from '../../input/values.ts';
 import { ignoredValue } from '../../input/warning.ts';
@@ -8,6 +8,8 @@ import { CONFIGURED_QUEUE_DEFAULTS, QUEUE_OPTION_NAMES } from './queue-options.t
 type Members = Readonly<Record<string, unknown>>;
 
 const DEFAULTS: Members = { ...CONFIGURED_QUEUE_DEFAULTS };
+
+const LABELS: readonly string[] = ['namespace', 'task'];
 
 /** Options without effect, and what to do instead. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
@@ -20,20 +22,24 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
 
 /** Adds the warnings about a body that `parseConfigure` has accepted. */
 export function warnOfOptions(request: Members, findings: Findings): void {
-  const nested = (request['options'] ?? undefined) as Members | undefined;
-  const options = nested ?? request;
+  const options = (request['options'] ?? request) as Members;
   for (const [name, advice] of Object.entries(WITHOUT_EFFECT)) {
     const value = readInteger(options[name]) ?? 0;
     // Clients send zeros for what their user left out, and responses are sent back with their defaults.
     if (value === 0 || value === DEFAULTS[name]) continue;
     findings.warn(ignoredValue(`option ${name} has no effect: ${advice}`));
   }
-  for (const name of QUEUE_OPTION_NAMES) {
-    if (name === 'namespace' || name === 'task') {
-      if (typeof (options[name] ?? request[name] ?? '') === 'string') continue;
-      findings.warn(ignoredValue(`${name} is ignored: it must be a string`));
-    } else if (nested !== undefined && request[name] != null && !Object.hasOwn(nested, name)) {
-      findings.warn(ignoredValue(`${name} is ignored beside "options": move it into "options"`));
-    }
+  for (const name of LABELS) {
+    if (typeof (options[name] ?? request[name] ?? '') === 'string') continue;
+    findings.warn(ignoredValue(`${name} is ignored: it must be a string`));
   }
+}
+
+/** The first option that stands beside `options` and not in it. Labels may stand in either place. */
+export function misplacedOption(request: Members): string | undefined {
+  const nested = (request['options'] ?? undefined) as Members | undefined;
+  if (nested === undefined) return undefined;
+  return QUEUE_OPTION_NAMES.find(
+    (name) => !LABELS.includes(name) && request[name] != null && !Object.hasOwn(nested, name),
+  );
 }

@@ -27,7 +27,6 @@ import { ACK_ITEMS_MAX, QUEUE_MODE_GROUP } from '../../limits.ts';
 import { INVALID_DELAY } from '../ack/ack-delay.ts';
 import { AckItems, tooManyAcks } from '../ack/ack-items.ts';
 import type { SentReceipt } from '../ack/ack-items.ts';
-import { ERROR_WITHOUT_STATUS } from '../ack/ack-status.ts';
 import { RECEIPT_PREFIX } from '../pop-mode/receipt.ts';
 import { readLinkSource } from '../push/links.ts';
 import { PushItems } from '../push/push-items.ts';
@@ -393,7 +392,6 @@ class TransactionParser {
       if (items.problem !== undefined) throw new Rejection(items.problem);
       // Items with a receipt are ignored when the lease of the other items is inferred.
       for (const item of items.receipts?.keys() ?? []) columns.leaseKinds[item] = ACK_LEASE.NONE;
-      if (items.hasErrorWithoutStatus) this.#findings?.warn(ERROR_WITHOUT_STATUS);
       if (items.hasStrayReport) this.#findings?.warn(REPORT_WITHOUT_JOB);
       if (items.hasInvalidDelay) this.#findings?.warn(INVALID_DELAY);
       receipts.push(items.receipts);

@@ -227,7 +227,7 @@ describe('seeking', () => {
     edge.driver.push({ queue: 'q' });
   });
 
-  test.each([['{"toEnd":true}'], [''], ['{"toEnd":true,"timestamp":"2030-01-01T00:00:00Z"}']])(
+  test.each([['{"toEnd":true}'], ['{"toEnd":true,"timestamp":"2030-01-01T00:00:00Z"}']])(
     'to the end with %s',
     async (body) => {
       const { text } = await edge.send('POST', `${GROUPS}/g/queues/q/seek`, body);
@@ -253,20 +253,20 @@ describe('seeking', () => {
     expect(messages.map(({ offset }) => offset)).toEqual([1]);
   });
 
-  test.each(['{}', '{"timestamp":"soon"}', '{"toEnd":false}'])('refuses %s', async (body) => {
+  test.each(['', '{}', '{"timestamp":"soon"}', '{"toEnd":false}'])('refuses %s', async (body) => {
     const { status, body: response } = await edge.send('POST', `${GROUPS}/g/queues/q/seek`, body);
     expect(status).toBe(400);
     expect(response).toMatchObject({ success: false });
   });
 
   test.each(['nothing/seek', 'q/partitions/nothing/seek'])('finds no %s', async (rest) => {
-    const { status, body } = await edge.send('POST', `${GROUPS}/g/queues/${rest}`);
+    const { status, body } = await edge.send('POST', `${GROUPS}/g/queues/${rest}`, { toEnd: true });
     expect(status).toBe(404);
     expect(body).toMatchObject({ success: false, consumerGroup: 'g', partitionsUpdated: 0 });
   });
 
   test('refuses a group whose name is too long', async () => {
     const path = `${GROUPS}/${'g'.repeat(411)}/queues/q/seek`;
-    expect((await edge.send('POST', path)).status).toBe(413);
+    expect((await edge.send('POST', path, { toEnd: true })).status).toBe(413);
   });
 });

@@ -202,29 +202,19 @@ interface Target {
   readonly timestamp: string | null;
 }
 
-/** The target in the body or the query, or what is wrong with it. Only `toEnd` goes to the end silently. */
+/** The target in the body or the query, or what is wrong with it. */
 function readTarget(exchange: Exchange, body: Uint8Array): Target | { readonly error: string } {
   const query = queryOf(exchange);
   const sent = readOptionalBody(SeekBody, body);
   const queryTimestamp = query.text('timestamp');
   const toEnd = sent?.toEnd ?? query.boolean('toEnd');
   const timestamp = sent?.timestamp ?? queryTimestamp;
-  const end = { to: { kind: 'end' }, timestamp: null } as const;
-  if (sent === undefined && toEnd === undefined && timestamp === undefined) {
-    warn(
-      exchange,
-      ignoredValue(
-        'a seek without a target goes to the end: send {"toEnd":true} or {"timestamp":...}',
-      ),
-    );
-    return end;
-  }
   if (queryTimestamp !== undefined && (toEnd === true || queryTimestamp !== timestamp)) {
     return { error: 'the query parameter timestamp conflicts with another target: send only one' };
   }
   if (toEnd === true) {
     if (timestamp) warn(exchange, ignoredValue('timestamp is ignored, because toEnd is true'));
-    return end;
+    return { to: { kind: 'end' }, timestamp: null };
   }
   if (typeof timestamp !== 'string') {
     return { error: `the body has no seek target: send {"toEnd":true} or {"timestamp":"…"}` };

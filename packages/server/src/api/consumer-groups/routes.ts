@@ -248,7 +248,7 @@ const SEEK = {
   section: 'Consumer groups',
   description:
     'Seeks to the end, or to the first message appended at or after a time. Active leases are ' +
-    'dropped and missing cursors are created. An empty body seeks to the end.',
+    'dropped and missing cursors are created.',
   body: {
     schema: SeekBody,
     isRequired: false,

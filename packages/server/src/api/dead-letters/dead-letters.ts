@@ -4,7 +4,6 @@ import { parseUuid } from '@queen-ts/base';
 import { readDeadLetterById, readDeadLetterId, readDeadLetters } from '@queen-ts/engine';
 import {
   BrokerError,
-  ignoredValue,
   NO_PARTITION,
   parsePartitionId,
   renderDeadLetters,
@@ -18,7 +17,6 @@ import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
 import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { warn } from '../../http/input/warn.ts';
 import { readOptionalBody } from '../../http/body/json-body.ts';
 import { pacedJson } from '../../http/response/paced-json.ts';
 import { queryPage } from '../../http/request/query-parameters.ts';
@@ -67,23 +65,24 @@ export async function listDeadLetters(edge: Edge, exchange: Exchange): Promise<R
 export async function purgeDeadLetters(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const queue = query.text('queue') ?? '';
-  const group = query.text('consumerGroup') ?? '';
+  const group = query.text('consumerGroup');
   if (queue === '') {
     edge.counters.countError('bad_request');
     const message =
       'set the query parameter queue to the queue whose dead letters you want to delete';
     return json({ success: false, error: 'queue is required', message }, 400);
   }
-  if (query.text('consumerGroup') === '') {
-    const text = 'an empty consumerGroup selects every group: name one, or omit the parameter';
-    warn(exchange, ignoredValue(text));
+  if (group === '') {
+    const message =
+      'nothing was deleted because consumerGroup is empty: name a group, or leave the parameter out to select all';
+    throw new BrokerError('bad_request', message);
   }
   const { deleted } = await submitCommand(
     edge,
     { exchange },
-    { kind: 'purgeDeadLetters', queue, group: group === '' ? undefined : group },
+    { kind: 'purgeDeadLetters', queue, group },
   );
-  return json({ success: true, queue, consumerGroup: group === '' ? null : group, deleted });
+  return json({ success: true, queue, consumerGroup: group ?? null, deleted });
 }
 
 /** Replays the dead letter whose id is in the path. */

@@ -172,6 +172,8 @@ class RouteChecks implements RouteInput {
       rules: { ...input, isDestructive: input.isDestructive ?? method === 'DELETE' },
       parameters: query.map(({ name }) => name),
       fields: this.#shape().fields?.names ?? [],
+      itemFields:
+        this.#shape().fields?.shapes.flatMap((it) => it.element?.fields?.names ?? []) ?? [],
       tooManyCode: errors.includes('too_large') ? 'too_large' : 'bad_request',
     };
     return this.#names;

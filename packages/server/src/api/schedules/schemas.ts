@@ -12,7 +12,9 @@ const Missed = z
 const Warning = z
   .string()
   .optional()
-  .describe('Set if other schedulers read the cron expression differently.');
+  .describe(
+    'Set if other schedulers read the stored cron expression differently. A PUT refuses such an expression.',
+  );
 
 const NextRuns = z.array(Milliseconds).describe('The next five occurrences; empty while paused.');
 
@@ -52,7 +54,6 @@ export const ScheduleResult = z
     nextRuns: NextRuns,
     transactionId: z.string().optional().describe('Of the message that a run appended.'),
     jobId: z.string().optional().describe('Of the job that a run submitted.'),
-    warning: Warning,
   })
   .describe('The result of a change to a schedule.');
 

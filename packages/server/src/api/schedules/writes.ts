@@ -13,7 +13,6 @@ import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { bodyHandler, submitCommand } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { warn } from '../../http/input/warn.ts';
 import { requestOptions } from '../request-options.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import type { Handler } from '../route.ts';
@@ -27,13 +26,11 @@ export function putScheduleHandler(edge: Edge): Handler {
   return bodyHandler(edge, async (exchange, body) => {
     const name = nameOf(exchange);
     const definition = readDefinition(edge, exchange, body);
-    const warning = cronWarning(definition.cron);
-    if (warning !== undefined) warn(exchange, { kind: 'cron_dialect', message: warning });
     const outcome = await edge.encryption.submit(
       { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE },
       requestOptions(edge, { exchange, body, timeoutMs }),
     );
-    if (outcome.kind === 'schedule') return respond(name, outcome, warning);
+    if (outcome.kind === 'schedule') return respond(name, outcome);
     assert(outcome.kind === 'refused', () => `a schedule came to ${outcome.kind}`);
     const { code, message, retryAfterSeconds } = outcome;
     throw new BrokerError(code, message, { retryAfterSeconds });
@@ -50,7 +47,7 @@ export function readDefinition(
   const producerSub = principalOf(exchange).subject;
   const definition = parseSchedule(body, { tenant: DEFAULT_TENANT, producerSub, headerLimits });
   const { cron, timezone } = definition;
-  const problem = cron === '' ? undefined : cronProblem(cron, timezone);
+  const problem = cron === '' ? undefined : (cronProblem(cron, timezone) ?? cronWarning(cron));
   if (problem !== undefined) throw new BrokerError('bad_request', problem);
   return definition;
 }
@@ -68,7 +65,6 @@ export function actionHandler(edge: Edge, op: Exclude<ScheduleCommand['op'], 'pu
 function respond(
   name: string,
   { status, next, transactionId, jobId }: OutcomeFor<'schedule'>,
-  warning?: string,
 ): Response {
   return json({
     name,
@@ -76,6 +72,5 @@ function respond(
     nextRuns: next === undefined ? [] : runsFrom(next),
     transactionId,
     jobId,
-    warning,
   });
 }

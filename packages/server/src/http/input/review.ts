@@ -27,6 +27,8 @@ export interface RouteNames {
   readonly parameters: readonly string[];
   /** Top-level fields of the body. */
   readonly fields: readonly string[];
+  /** Fields of the elements of the body's lists. */
+  readonly itemFields: readonly string[];
   /** Its code for a body with too many items. */
   readonly tooManyCode: ErrorCode;
 }
@@ -50,8 +52,10 @@ export class Review implements BodyReviewer {
   readonly #pathNames: ReadonlyMap<string, string>;
   readonly #seen = new Set<string>();
   readonly #warnings: Warning[] = [];
-  /** Unknown names that look like filters, with the name that was meant. Each of their values is checked. */
-  readonly #filters = new Map<string, string>();
+  /** Unknown names that resemble a known name or a filter, with the name that was meant. Each of their values is checked. */
+  readonly #meant = new Map<string, string>();
+  /** Near misses, by the names of the open object that should have the meant one. If it has, they are only warnings. */
+  readonly #undecided = new Map<readonly string[], Unknown[]>();
   #refusal: BrokerError | undefined;
 
   /** @param pathNames the values in the request's path, by the field that would name them. */
@@ -99,6 +103,13 @@ export class Review implements BodyReviewer {
         this.#repeated(name, `query parameter ${name}`, 'first');
       }
     }
+    this.endOfObject(here, (name) => first.has(name));
+  }
+
+  endOfObject(known: readonly string[], has: (name: string) => boolean): void {
+    for (const sent of this.#undecided.get(known) ?? [])
+      if (!has(this.#meant.get(sent.name)!)) this.#refuseUnlessIdle(sent);
+    this.#undecided.delete(known);
   }
 
   unknownField(field: SentField): void {
@@ -120,10 +131,8 @@ export class Review implements BodyReviewer {
   }
 
   invalidPriority({ place }: SentField): void {
-    if (this.#isNew('priority'))
-      this.#warnings.push(
-        ignoredValue(`priority${within(place)} is ignored: send a whole number from 0 to 9`),
-      );
+    const message = `nothing was changed because of the priority${within(place)}: send a whole number from 0 to 9`;
+    this.#refusal ??= new BrokerError('bad_request', message);
   }
 
   name(field: string, name: string): void {
@@ -150,7 +159,7 @@ export class Review implements BodyReviewer {
     if (rules.unsupported?.includes(name) === true) return field.value[0] === NULL_START;
     if (this.#refusal !== undefined) return true;
     if (this.#seen.size === FINDINGS_MAX) return !rules.isDestructive;
-    return this.#seen.has(`unknown ${name}`) && !this.#filters.has(name);
+    return this.#seen.has(`unknown ${name}`) && !this.#meant.has(name);
   }
 
   #unknown(sent: Unknown): void {
@@ -165,8 +174,8 @@ export class Review implements BodyReviewer {
     }
     if (this.#refusal !== undefined) return;
     if (this.#isNew(`unknown ${name}`)) {
-      const advice = adviceFor(sent);
-      if (rules.isDestructive) this.#noteFilter(sent);
+      const advice = this.#adviceFor(sent);
+      this.#noteMeaning(sent);
       const message = `unknown ${described(sent)}${advice === undefined ? '' : `: ${advice}`}`;
       this.#warnings.push({
         kind: source === 'field' ? 'unknown_field' : 'unknown_parameter',
@@ -178,18 +187,41 @@ export class Review implements BodyReviewer {
         `too many unknown ${source}s: nothing was changed`,
       );
     }
-    this.#refuseFilter(sent);
-  }
-
-  #noteFilter({ name, here, elsewhere, text }: Unknown): void {
-    const meant = nearestName(name, [...here, ...elsewhere]) ?? filterNamed(name);
-    if (meant !== undefined || holdsFilter(text())) this.#filters.set(name, meant ?? name);
-  }
-
-  /** Refuses a name without which the request would reach more than its sender meant. */
-  #refuseFilter(sent: Unknown): void {
-    const meant = this.#filters.get(sent.name);
+    const meant = this.#meant.get(name);
     if (meant === undefined) return;
+    if (rules.isDestructive) return this.#refuseUnlessIdle(sent);
+    // The parser of an ack fails only the item that reports a failure under such a name.
+    if (meant === 'status' && source === 'field') return;
+    const home = sent.place === '' || sent.here.includes(meant) ? sent.here : this.#route.fields;
+    if (home.includes(meant)) this.#undecided.getOrInsert(home, []).push(sent);
+    else this.#refuseUnlessIdle(sent);
+  }
+
+  #noteMeaning(sent: Unknown): void {
+    const { name, here, elsewhere, text } = sent;
+    let meant = this.#otherLevel(sent) ? name : nearestName(name, [...here, ...elsewhere]);
+    if (this.#route.rules.isDestructive)
+      meant ??= filterNamed(name) ?? (holdsFilter(text()) ? name : undefined);
+    if (meant !== undefined) this.#meant.set(name, meant);
+  }
+
+  /** Where a field belongs that the body has one level up or down. An ack may repeat a whole popped message. */
+  #otherLevel({ name, source, place }: Unknown): string | undefined {
+    const { rules, fields, itemFields } = this.#route;
+    if (source !== 'field') return undefined;
+    if (place === '') return itemFields.includes(name) ? 'in each item of the list' : undefined;
+    return rules.createsNames && fields.includes(name) ? 'at the top of the body' : undefined;
+  }
+
+  #adviceFor(sent: Unknown): string | undefined {
+    const level = this.#otherLevel(sent);
+    return level === undefined ? adviceFor(sent) : `${sent.name} belongs ${level}`;
+  }
+
+  /** Refuses a name without which the request would do something else than its sender meant. */
+  #refuseUnlessIdle(sent: Unknown): void {
+    if (this.#refusal !== undefined) return;
+    const meant = this.#meant.get(sent.name)!;
     const text = sent.text();
     // A bare `?dryRun` asks for a dry run, and an empty list selects nothing.
     const isUnset =
@@ -199,9 +231,9 @@ export class Review implements BodyReviewer {
     const isInPath =
       meant === 'name'
         ? [...this.#pathNames.values()].includes(text)
-        : this.#pathNames.get(meant) === text;
+        : this.#pathNames.get(meant) === text || this.#pathNames.get(sent.name) === text;
     if (isUnset || isInPath) return;
-    const why = adviceFor(sent) ?? 'this route has no such filter';
+    const why = this.#adviceFor(sent) ?? 'this route has no such filter';
     const message = `nothing was changed because of the unknown ${described(sent)}: ${why}`;
     this.#refusal = new BrokerError('bad_request', message);
   }

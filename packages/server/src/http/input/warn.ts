@@ -55,10 +55,8 @@ export function warn(exchange: Checked, warning: Warning): void {
     input.log.write(warning);
     socketSides(exchange)?.outgoing.setHeader(WARNING_HEADER, warningHeader(exchange)!);
   }
-  // A queue with an oddly spelled name must stay reachable, and valid expressions and options usable.
-  const isAdvice = ['name_spelling', 'cron_dialect', 'option_conflict', 'encryption_off'].includes(
-    warning.kind,
-  );
+  // A queue with an oddly spelled name must stay reachable, and valid options usable.
+  const isAdvice = ['name_spelling', 'option_conflict', 'encryption_off'].includes(warning.kind);
   if (!isAdvice && (input.isStrict || asksForStrict(exchange))) {
     throw new BrokerError('bad_request', `refused in strict mode: ${message}`);
   }
