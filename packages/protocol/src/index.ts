@@ -459,7 +459,15 @@ export {
   recordKey,
   recordTimestamp,
 } from './messaging/lanes/record-headers.ts';
-export { isTopicName, laneNumber, laneOf, NO_LANE, TOPIC_LIMITS } from './messaging/lanes/topic.ts';
+export {
+  hasDeletePolicy,
+  isTopicName,
+  laneNumber,
+  laneOf,
+  NO_LANE,
+  retentionOptionsOf,
+  TOPIC_LIMITS,
+} from './messaging/lanes/topic.ts';
 export { EXCEPTION_STATUS, LEASE_ACK_LIMITS } from './messaging/lease-acks/feature.ts';
 export type {
   AckLeasesCommand,

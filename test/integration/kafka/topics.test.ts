@@ -240,6 +240,26 @@ describe('configs', () => {
     expect(await configsOf('kept1500')).toEqual({});
   });
 
+  test('retention.ms applies only while the policy has delete', async () => {
+    const seconds = async () => (await queueOf('keyed')).options.retentionSeconds;
+    const set = async (name, value) => expect(await update('keyed', [[SET, name, value]])).toBe(0);
+    const configs = { 'cleanup.policy': 'compact', 'retention.ms': '1000' };
+    await create('keyed', { configs });
+    expect([await seconds(), await configsOf('keyed')]).toEqual([0, configs]);
+    await set('retention.ms', '2000');
+    expect(await seconds()).toBe(0);
+    await set('cleanup.policy', 'compact,delete');
+    expect((await queueOf('keyed')).options).toMatchObject({
+      retentionEnabled: true,
+      retentionSeconds: 2,
+    });
+    await set('cleanup.policy', 'compact');
+    expect(await seconds()).toBe(0);
+    await nodes.first.client.queue('keyed').config({ retentionSeconds: 9 }).create();
+    await set('retention.ms', '3000');
+    expect(await seconds()).toBe(9);
+  });
+
   test('the broker reports the default limit of a batch', async () => {
     const configurationKeys = ['message.max.bytes'];
     const resources = [{ resourceType: BROKER, resourceName: '1', configurationKeys }];

@@ -96,7 +96,7 @@ function connectionsOf(
 function ineffectiveSettings({ options, kafkaConfigs }: QueueManifest, all: QueueConfig): string[] {
   const remarks = ineffectiveOptions(options, all);
   const ms = kafkaConfigs?.['retention.ms'];
-  if (ms === undefined) return remarks;
+  if (ms === undefined || kafkaConfigs?.['cleanup.policy'] === 'compact') return remarks;
   const rounded = Math.max(1, Math.ceil(Number(ms) / 1000));
   const seconds = Number(ms) < 0 || rounded > RETENTION_SECONDS_MAX ? 0 : rounded;
   if (seconds === (options.retentionEnabled ? (options.retentionSeconds ?? 0) : 0)) return remarks;

@@ -121,6 +121,13 @@ async function checkTopics(queen: Queen): Promise<Finding> {
     const hasRule =
       configs['cleanup.policy']?.includes('compact') || Number(configs['retention.bytes']) >= 0;
     const holdsMessages = isOnlyKafka(queue) && retainedBytes > 0;
+    const seconds = options.retentionEnabled ? options.retentionSeconds : 0;
+    const isCompactOnly = configs['cleanup.policy'] === 'compact';
+    if (isCompactOnly && seconds && seconds === Math.ceil(Number(configs['retention.ms']) / 1000)) {
+      problems.push(
+        `${name} is only compacted, but loses unread messages after ${seconds} s until \`queen-ts queue configure ${name} retentionSeconds=0\``,
+      );
+    }
     if (!options.kafkaCleanup && (hasRule || holdsMessages)) {
       problems.push(
         `${name} frees nothing by Kafka's rules until \`queen-ts queue configure ${name} kafkaCleanup=true\``,

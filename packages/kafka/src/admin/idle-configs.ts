@@ -2,7 +2,7 @@
 
 import type { TopicView } from '@queen-ts/engine';
 
-const ALWAYS_USED = new Set(['max.message.bytes', 'message.timestamp.type', 'retention.ms']);
+const ALWAYS_USED = new Set(['max.message.bytes', 'message.timestamp.type']);
 
 /** The cleanup policy that each of the other configs with an effect needs. */
 const POLICY_OF: ReadonlyMap<string, string> = new Map([
@@ -11,6 +11,7 @@ const POLICY_OF: ReadonlyMap<string, string> = new Map([
   ['max.compaction.lag.ms', 'compact'],
   ['min.compaction.lag.ms', 'compact'],
   ['retention.bytes', 'delete'],
+  ['retention.ms', 'delete'],
   ['segment.ms', 'compact'],
 ]);
 
@@ -24,7 +25,7 @@ export function whyIdle(
   const needed = POLICY_OF.get(name);
   if (needed === undefined) return `${name} is only stored`;
   if (!policy.includes(needed)) return `${name} needs cleanup.policy=${needed}`;
-  return options.kafkaCleanup
+  return options.kafkaCleanup || name === 'retention.ms'
     ? undefined
     : `${name} needs \`queen-ts queue configure ${topic} kafkaCleanup=true\``;
 }

@@ -2,6 +2,7 @@
 // `retention.ms` and `queen.keys` are queue options. All but `queen.keys` are stored as text, and most have no effect.
 
 import type { TopicView } from '@queen-ts/engine';
+import { hasDeletePolicy, retentionOptionsOf } from '@queen-ts/protocol';
 import type { QueueOptionsPatch } from '@queen-ts/protocol';
 import { failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
@@ -134,7 +135,7 @@ export function changeOf(
     if (value !== null && !definition.accepts(value)) {
       return invalid(`${name} must be ${definition.expected}, not ${JSON.stringify(given)}`);
     }
-    if (name === 'retention.ms') options = { ...options, ...retentionOf(Number(value ?? -1)) };
+    if (name === 'retention.ms') options = { ...options, ...retentionOptionsOf(value) };
     if (name === 'queen.keys')
       options = { ...options, kafkaKeys: value as 'ignore' | 'partition' | null };
     else configs.push([name, value]);
@@ -156,7 +157,7 @@ export function describeTopic({
   configs: TopicView['configs'];
 }): DescribedConfig[] {
   const fromOptions = new Map([
-    ['retention.ms', retentionMsOf(options, configs.get('retention.ms'))],
+    ['retention.ms', retentionMsOf(options, configs)],
     ['queen.keys', options.kafkaKeys ?? undefined],
   ]);
   return [...DEFINITIONS].map(([name, { type: configType, fallback }]) => {
@@ -169,17 +170,15 @@ export function describeTopic({
 }
 
 /** Tools compare a config with what they set, so the stored text is reported for as long as the options agree with it. */
-function retentionMsOf(options: QueueOptionsPatch, stored: string | undefined): string | undefined {
+function retentionMsOf(
+  options: QueueOptionsPatch,
+  configs: TopicView['configs'],
+): string | undefined {
+  const stored = configs.get('retention.ms');
+  if (!hasDeletePolicy(configs)) return stored;
   const seconds = options.retentionEnabled === true ? (options.retentionSeconds ?? 0) : 0;
-  if (retentionOf(Number(stored ?? -1)).retentionSeconds === seconds) return stored;
+  if (retentionOptionsOf(stored).retentionSeconds === seconds) return stored;
   return seconds > 0 ? String(seconds * 1000) : undefined;
-}
-
-/** 0 seconds mean no limit, which also stands for more than 68 years. `retentionEnabled` governs other rules too. */
-function retentionOf(ms: number): QueueOptionsPatch {
-  const retentionSeconds = Math.max(1, Math.ceil(ms / 1000));
-  if (ms < 0 || retentionSeconds > INT_MAX) return { retentionSeconds: 0 };
-  return { retentionEnabled: true, retentionSeconds };
 }
 
 function invalid(message: string): Failure {

@@ -1,7 +1,12 @@
 // Creates and changes topics for the Kafka port. The options go the way of `/configure`, and Kafka's other configs
 // are stored beside the queue, in the same entry.
 
-import { implicitQueueOptions, TOPIC_LIMITS } from '@queen-ts/protocol';
+import {
+  hasDeletePolicy,
+  implicitQueueOptions,
+  retentionOptionsOf,
+  TOPIC_LIMITS,
+} from '@queen-ts/protocol';
 import type { CommandOf, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -17,13 +22,13 @@ type Configs = ReadonlyMap<string, string>;
 
 /** Plans a creation or a change. One that changes nothing has no effect. */
 export function planConfigureTopic(context: PlanContext, command: Command): Outcome | Refused {
-  const { queue: name, options } = command;
+  const { queue: name } = command;
   const known = context.scope.queueNamed(name);
   const queueId = known?.id ?? command.queueId;
   const laneCount = known?.laneCount ?? 0;
   const result = conflictOf(command, laneCount) ?? 'done';
   if (result !== 'done') return { kind: 'configureTopic', result, queueId, partitions: laneCount };
-  const partitions = options.kafkaPartitions ?? laneCount;
+  const partitions = command.options.kafkaPartitions ?? laneCount;
   const before = known?.topicConfigs ?? new Map<string, string>();
   const configs = patched(before, command);
   const refusal =
@@ -34,6 +39,7 @@ export function planConfigureTopic(context: PlanContext, command: Command): Outc
   if (refusal !== undefined) return refusal;
   const outcome = { kind: 'configureTopic', result, queueId, partitions } as const;
   if (command.isDryRun) return outcome;
+  const options = optionsUnderPolicy(command, known, configs);
   const configured = planConfigure(context, {
     kind: 'configure',
     queue: name,
@@ -52,6 +58,28 @@ export function planConfigureTopic(context: PlanContext, command: Command): Outc
 export function configsEffect(queue: number, configs: Configs): EffectOf<'topicConfigsSet'> {
   const list = [...configs].map(([name, value]) => ({ name, value }));
   return { kind: 'topicConfigsSet', queue, configs: list };
+}
+
+/** As in Kafka, `retention.ms` applies only while the cleanup policy has `delete`. */
+function optionsUnderPolicy(
+  { options, replacesConfigs }: Command,
+  known: QueueState | undefined,
+  configs: Configs,
+): Command['options'] {
+  const { retentionEnabled: _enabled, retentionSeconds, ...others } = options;
+  // The HTTP route that replaces the configs changes no option.
+  if (replacesConfigs && retentionSeconds === undefined) return options;
+  const before: Configs = known?.topicConfigs ?? new Map();
+  const [msBefore, ms] = [before.get('retention.ms'), configs.get('retention.ms')];
+  if (hasDeletePolicy(configs)) {
+    const startsToApply = !hasDeletePolicy(before) && ms !== undefined;
+    return startsToApply ? { ...options, ...retentionOptionsOf(ms) } : options;
+  }
+  // A retention that differs from `retention.ms` was asked for as a queue option, and stays.
+  const wasApplied =
+    (hasDeletePolicy(before) || ms !== msBefore) &&
+    known?.options.retentionSeconds === retentionOptionsOf(msBefore).retentionSeconds;
+  return wasApplied ? { ...others, retentionSeconds: 0 } : others;
 }
 
 /** Only a queue that begins as a topic gets Kafka's rules unasked. They take the place of a default preset. */

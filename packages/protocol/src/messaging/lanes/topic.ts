@@ -50,3 +50,19 @@ function murmur2(bytes: Uint8Array, start: number, length: number): number {
   hash = Math.imul(hash ^ (hash >>> 13), MURMUR_FACTOR);
   return hash ^ (hash >>> 15);
 }
+
+/** The queue options for a `retention.ms`. 0 seconds mean no limit, also for more than 68 years. `retentionEnabled` governs other rules too. */
+export function retentionOptionsOf(retentionMs: string | null | undefined): {
+  retentionEnabled?: true;
+  retentionSeconds: number;
+} {
+  const ms = Number(retentionMs ?? -1);
+  const retentionSeconds = Math.max(1, Math.ceil(ms / 1000));
+  if (ms < 0 || retentionSeconds >= 2 ** 31) return { retentionSeconds: 0 };
+  return { retentionEnabled: true, retentionSeconds };
+}
+
+/** Whether `retention.ms` and `retention.bytes` apply under these configs. */
+export function hasDeletePolicy(configs: ReadonlyMap<string, string>): boolean {
+  return (configs.get('cleanup.policy') ?? 'delete').includes('delete');
+}
