@@ -88,7 +88,11 @@ function addPut(parent: Command, context: CliContext): void {
         'none',
       ]),
     )
-    .option('-p, --partition <name>', 'the partition of the messages', parseName)
+    .option(
+      '-p, --partition <name>',
+      "the partition of the messages (default: a new schedule's name)",
+      parseName,
+    )
     .option('-H, --header <name=value>', 'add a header; may be repeated', addPair)
     .action((name: string, queue: string, options: PutOptions) => {
       const { data, partition, header: headers, missed, skipIfUnfinished, job } = options;

@@ -44,7 +44,6 @@ type Definition = Omit<ReturnType<typeof SCHEDULE>, 'kind' | 'name'>;
 export type ScheduleManifest = Definition & { readonly kind: 'schedule'; readonly name: string };
 
 const DEFAULTS: Readonly<Record<string, unknown>> = {
-  partition: 'Default',
   timezone: 'UTC',
   missed: 'latest',
   skipIfUnfinished: false,
@@ -76,7 +75,7 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
       headers,
       payload,
     } = await queen.schedules.get(name);
-    return normalized({
+    return normalized(name, {
       queue,
       partition,
       cron,
@@ -98,8 +97,10 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
 export async function planSchedule(queen: Queen, manifest: ScheduleManifest): Promise<Plan> {
   const { kind: _kind, name, ...wanted } = manifest;
   const before = await fetchSchedule(queen, name);
+  // A schedule keeps its partition unless the file names one.
+  const after = normalized(name, { partition: before?.partition ?? name, ...wanted });
   // A payload may be large or secret.
-  const changes = changesOf(before ?? {}, normalized(wanted)).map((it) =>
+  const changes = changesOf(before ?? {}, after).map((it) =>
     it.startsWith('payload:') ? 'payload' : it,
   );
   const options = {
@@ -121,10 +122,11 @@ export async function planSchedule(queen: Queen, manifest: ScheduleManifest): Pr
 }
 
 /** Leaves out the defaults, and spells equal values in one way. */
-function normalized(definition: Definition): Definition {
-  const { cron, headers, payload } = definition;
+function normalized(schedule: string, definition: Definition): Definition {
+  const { partition, cron, headers, payload } = definition;
   const fields = present({
     ...definition,
+    partition: partition === schedule ? undefined : partition,
     cron: cron?.trim().replaceAll(/\s+/g, ' '),
     headers: present(headers ?? {}),
     payload: compact(payload).replace(STRING, (it) => JSON.stringify(JSON.parse(it))),

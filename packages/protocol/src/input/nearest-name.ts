@@ -12,6 +12,7 @@ const SYNONYMS: readonly (readonly string[])[] = [
   ['items', 'messages', 'records'],
   ['acknowledgments', 'acks', 'items'],
   ['queue', 'topic'],
+  ['timezone', 'tz'],
   ['partition', 'key'],
   ['consumergroup', 'group', 'groupid', 'groupname', 'cg'],
   ['transactionid', 'txn', 'txnid', 'dedupid'],

@@ -50,7 +50,7 @@ function ScheduleDialog(): ReactNode {
     <Confirm title="New schedule" verb="Create" run={run}>
       <Field label="Name" required {...field('name')} />
       <Field label="Queue" required {...field('queue')} />
-      <Field label="Partition" placeholder="Default" {...field('partition')} />
+      <Field label="Partition" placeholder="The name of the schedule" {...field('partition')} />
       <Field
         label="When"
         hint="A cron expression such as 0 9 * * MON-FRI, or an interval such as 15m."

@@ -10,7 +10,6 @@ import type { SentObject } from '../../input/sent-object.ts';
 import { badRequest, bodyObject, optionalText, requiredText } from '../../input/text-field.ts';
 import { readBoolean, readInteger } from '../../input/values.ts';
 import { shown } from '../../json/shown.ts';
-import { DEFAULT_PARTITION } from '../../limits.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { MISSED_POLICIES } from './feature.ts';
 import type { PutScheduleCommand, ScheduleDefinition, ScheduleTiming } from './feature.ts';
@@ -27,9 +26,6 @@ export const SCHEDULE_LIMITS = {
 const ZONE_BYTES_MAX = 64;
 const NO_BYTES = new Uint8Array(0);
 
-/** What other schedulers call the zone. If these were ignored, the schedule would fire at the wrong hour. */
-const OTHER_ZONE_FIELDS = ['timeZone', 'time_zone', 'tz'] as const;
-
 const FIELDS = new FieldNames([
   'queue',
   'partition',
@@ -41,7 +37,6 @@ const FIELDS = new FieldNames([
   'missed',
   'skipIfUnfinished',
   'job',
-  ...OTHER_ZONE_FIELDS,
 ]);
 
 type Body = SentObject<(typeof FIELDS.names)[number]>;
@@ -49,6 +44,8 @@ type Body = SentObject<(typeof FIELDS.names)[number]>;
 /** What parsing depends on besides the body. */
 export interface ScheduleContext {
   readonly tenant: string;
+  /** The partition unless the body names one. */
+  readonly partition: string;
   readonly producerSub: string | null;
   readonly headerLimits: HeaderLimits;
 }
@@ -62,7 +59,7 @@ export function parseSchedule(
   if (refusal !== undefined) throw new BrokerError(refusal.code, refusal.message);
   const sent = bodyObject(body, FIELDS);
   return {
-    ...readDestination(sent, context.tenant),
+    ...readDestination(sent, context),
     ...readTiming(sent),
     missed: readMissed(sent),
     ...(readFlag(sent, 'skipIfUnfinished') && { skipIfUnfinished: true }),
@@ -76,12 +73,12 @@ export function parseSchedule(
 
 function readDestination(
   sent: Body,
-  tenant: string,
+  context: ScheduleContext,
 ): Pick<ScheduleDefinition, 'queue' | 'partition'> {
   const queue = requiredText(sent.get('queue'), 'queue', Infinity);
-  const partition = optionalText(sent.get('partition'), 'partition', Infinity) ?? DEFAULT_PARTITION;
+  const partition = optionalText(sent.get('partition'), 'partition', Infinity) ?? context.partition;
   const tooLong = nameBudgetError({
-    tenant: utf8Size(tenant),
+    tenant: utf8Size(context.tenant),
     queue: utf8Size(queue),
     partition: utf8Size(partition),
     group: 0,
@@ -92,8 +89,6 @@ function readDestination(
 
 function readTiming(sent: Body): ScheduleTiming {
   const { cronBytesMax, everyMsMin, everyMsMax } = SCHEDULE_LIMITS;
-  const misnamed = OTHER_ZONE_FIELDS.find((name) => sent.has(name));
-  if (misnamed !== undefined) throw badRequest(`rename ${misnamed} to timezone`);
   const cron = optionalText(sent.get('cron'), 'cron', cronBytesMax);
   const timezone = optionalText(sent.get('timezone'), 'timezone', ZONE_BYTES_MAX);
   if ((cron !== undefined) === sent.has('everyMs')) {

@@ -39,7 +39,7 @@ describe('parseConfigure', () => {
   });
 
   it('reads options from the top level only when there is no options member', () => {
-    expect(options({ leaseTime: 5, options: { ttl: 1 } })).toEqual({ ttl: 1 });
+    expect(() => options({ leaseTime: 5, options: { ttl: 1 } })).toThrow('move it into');
     expect(options({ leaseTime: 5 })).toEqual({ leaseTime: 5 });
     expect(options({ leaseTime: 5, options: null })).toEqual({ leaseTime: 5 });
   });

@@ -137,8 +137,7 @@ export async function checkConfiguration(
   if (mode) checkMode(mode);
   if (limits) readLimits(limits);
   if (schedule) {
-    checkedName(text('name'));
-    readDefinition(edge, exchange, schedule);
+    readDefinition(edge, exchange, schedule, checkedName(text('name')));
   }
   const declaration = ephemeral && parseEphemeralConfigure(ephemeral);
   if (declaration && 'kind' in declaration)

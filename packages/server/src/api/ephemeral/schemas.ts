@@ -49,11 +49,13 @@ export const EphemeralAckBody = z.object({
   group: Name.nullish().describe('The group used in the pop. Omit it if the pop had none.'),
   acks: z
     .array(
-      z.object({
-        id: MessageId,
-        status: z.enum(['completed', 'failed', 'retry']).nullish(),
-        error: z.unknown().optional().describe('Ignored.'),
-      }),
+      z
+        .object({
+          id: MessageId,
+          status: z.enum(['completed', 'failed', 'retry']).nullish(),
+          error: z.unknown().optional().describe('Not stored. It needs a `status`.'),
+        })
+        .refine(({ status, error }) => status != null || (error ?? '') === ''),
     )
     .max(10_000),
 });

@@ -324,9 +324,9 @@ describe('a pop that sleeps while it waits', () => {
   });
 
   test('keeps its warning, and the next request on its connection has none', async () => {
-    const { client, respond } = await sleeper('&group=g', '1');
+    const { client, respond } = await sleeper('&colour=g', '1');
     respond('message');
-    expect((await client.response()).headers.get('queen-warning')).toContain('"consumerGroup"');
+    expect((await client.response()).headers.get('queen-warning')).toContain('"colour"');
     await client.get(QUEUE);
     expect((await client.response()).headers.has('queen-warning')).toBe(false);
   });

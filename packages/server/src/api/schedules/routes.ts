@@ -26,7 +26,7 @@ const NEXT_RUNS = [1, 2, 3, 4, 5].map((day) => `2026-01-0${day}T08:00:00.000Z`);
 const ROW = {
   name: NAME,
   ...SENT,
-  partition: 'Default',
+  partition: 'daily-report',
   everyMs: null,
   missed: 'latest',
   paused: false,

@@ -61,6 +61,15 @@ test('a schedule fires each occurrence with its message, and shows its next runs
   expect((await send('GET', '/api/v1/schedules/s')).text).toContain('[12345678901234567890,null]');
 });
 
+test('a new schedule has a partition of its own name, and a stored one keeps its partition', async () => {
+  const { put, pass, take } = start();
+  await put({}, 'a');
+  await put({ partition: 'Default' }, 'b');
+  expect((await put({}, 'b')).status).toBe('unchanged');
+  pass(HOUR + 1);
+  expect((await take('q')).map((it) => it.partition).toSorted()).toEqual(['Default', 'a']);
+});
+
 test('a repeated PUT writes nothing, and only a new timing moves the next run', async () => {
   const { put, ask, pass, driver } = start();
   const every = { cron: null, everyMs: 600_000 };
@@ -115,9 +124,9 @@ test.each([
   [{ cron: '0 0 31 2 *' }, 400, 'never matches'],
   [{ cron: ' ' }, 400, 'blank'],
   [{ timezone: 'Mars/Olympus' }, 400, 'IANA'],
-  [{ timeZone: 'Europe/Rome' }, 400, 'rename timeZone to timezone'],
-  [{ time_zone: 'Europe/Rome' }, 400, 'rename time_zone to timezone'],
-  [{ tz: 'Europe/Rome' }, 400, 'rename tz to timezone'],
+  [{ timeZone: 'Europe/Rome' }, 400, 'did you mean "timezone"'],
+  [{ time_zone: 'Europe/Rome' }, 400, 'did you mean "timezone"'],
+  [{ tz: 'Europe/Rome' }, 400, 'did you mean "timezone"'],
   [{ everyMs: 1000 }, 400, 'not both'],
   [{ cron: null }, 400, 'either'],
   [{ cron: null, everyMs: 60 }, 400, 'from 1000'],

@@ -22,7 +22,10 @@ const NextRuns = z.array(Milliseconds).describe('The next five occurrences; empt
 export const ScheduleBody = z.object({
   queue: z.string().min(1).describe('Created with defaults when the schedule fires.'),
   payload: z.unknown().describe('Any JSON value of at most 64 KiB.'),
-  partition: z.string().nullish().describe('Absent, null and "" mean `Default`.'),
+  partition: z
+    .string()
+    .nullish()
+    .describe('Default: the stored partition, or for a new schedule its own name.'),
   headers: SentHeaders,
   cron: z
     .string()

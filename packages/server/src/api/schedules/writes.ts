@@ -1,6 +1,7 @@
 // Creates, changes, pauses, runs and deletes schedules.
 
 import { assert } from '@queen-ts/base';
+import { readSchedule } from '@queen-ts/engine';
 import {
   BrokerError,
   DEFAULT_TENANT,
@@ -11,7 +12,7 @@ import {
 import type { OutcomeFor, ScheduleCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
-import { bodyHandler, submitCommand } from '../control.ts';
+import { bodyHandler, readState, submitCommand } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../request-options.ts';
 import { principalOf } from '../../http/request/principal.ts';
@@ -25,7 +26,9 @@ export function putScheduleHandler(edge: Edge): Handler {
   const { statementTimeoutMs: timeoutMs } = edge.config;
   return bodyHandler(edge, async (exchange, body) => {
     const name = nameOf(exchange);
-    const definition = readDefinition(edge, exchange, body);
+    // A sealed payload is bound to its partition, so the leader cannot choose it.
+    const stored = await readState(edge, (view) => readSchedule(view, name), 'leader');
+    const definition = readDefinition(edge, exchange, body, stored?.definition.partition ?? name);
     const outcome = await edge.encryption.submit(
       { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE },
       requestOptions(edge, { exchange, body, timeoutMs }),
@@ -37,15 +40,21 @@ export function putScheduleHandler(edge: Edge): Handler {
   });
 }
 
-/** Reads and checks the body of `PUT /schedules/:name`. */
+/** Reads and checks the body of `PUT /schedules/:name`. `partition` applies unless the body names one. */
 export function readDefinition(
   edge: Edge,
   exchange: Exchange,
   body: Uint8Array,
+  partition: string,
 ): ReturnType<typeof parseSchedule> {
   const { headerLimits = HEADER_LIMITS_DEFAULT } = edge.config;
   const producerSub = principalOf(exchange).subject;
-  const definition = parseSchedule(body, { tenant: DEFAULT_TENANT, producerSub, headerLimits });
+  const definition = parseSchedule(body, {
+    tenant: DEFAULT_TENANT,
+    partition,
+    producerSub,
+    headerLimits,
+  });
   const { cron, timezone } = definition;
   const problem = cron === '' ? undefined : (cronProblem(cron, timezone) ?? cronWarning(cron));
   if (problem !== undefined) throw new BrokerError('bad_request', problem);

@@ -25,7 +25,7 @@ function start() {
     const { body } = await ask(
       caller,
       'GET',
-      `${path}&wait=false&batch=10&partitions=10`,
+      `${path}&wait=false&batch=10${path.startsWith('/ephemeral') ? '' : '&partitions=10'}`,
       undefined,
       headers,
     );

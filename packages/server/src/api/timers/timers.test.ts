@@ -299,7 +299,7 @@ test('invalid operations refuse the whole request and name the cause', async () 
   expect(await reasonOf('POST', '/timers', ['a', 'b', 'c'].map(cancel))).toBe(
     'timers_too_many_ops',
   );
-  expect(await reasonOf('POST', '/timers', schedule('a'))).toBe('timers_bad_body');
+  expect(await reasonOf('POST', '/timers', {})).toBe('timers_bad_body');
   expect(await reasonOf('GET', '/timers/q?mode=sum')).toBe('timers_read_mode_unknown');
   expect(await reasonOf('GET', '/timers/q?mode=count&limit=1')).toBe('timers_count_paged');
   expect(await reasonOf('GET', '/timers/q%00a')).toBe('timers_queue_required');
