@@ -37,7 +37,12 @@ interface Settling {
 const YES_OR_NO = [true, false];
 
 /** Applies an ack and returns what its items may be answered, in request order. */
-export function modelAck(queues: ModelQueues, ack: PlainAck, nowUs: number): ModelAckVerdict[] {
+export function modelAck(
+  queues: ModelQueues,
+  ack: PlainAck,
+  nowUs: number,
+  isTransaction = false,
+): ModelAckVerdict[] {
   const verdicts: ModelAckVerdict[] = [];
   const targets = new Map<string, Item[]>();
   ack.items.forEach((plain, position) => {
@@ -58,7 +63,7 @@ export function modelAck(queues: ModelQueues, ack: PlainAck, nowUs: number): Mod
     const target = { queues, queue, partition, group: ack.group, nowUs };
     ackTarget(
       cursor === undefined ? undefined : { ...target, cursor },
-      { ...ack, items },
+      { ...ack, items, isTransaction },
       verdicts,
     );
   }
@@ -82,7 +87,15 @@ function rejected(...errors: number[]): ModelAckVerdict {
 
 function ackTarget(
   target: Place | undefined,
-  { items, acceptsLate }: { readonly items: Item[]; readonly acceptsLate?: boolean | undefined },
+  {
+    items,
+    acceptsLate,
+    isTransaction,
+  }: {
+    readonly items: Item[];
+    readonly isTransaction: boolean;
+    readonly acceptsLate?: boolean | undefined;
+  },
   verdicts: ModelAckVerdict[],
 ): void {
   const { lease } = items[0]!;
@@ -100,11 +113,61 @@ function ackTarget(
   const isInTime = acceptsLate === true || isLive(cursor, nowUs);
   if (holdsLease && !(isInTime && cursor.lease?.id === leaseId)) {
     for (const item of items) verdicts[item.position] = repeatVerdict(target, item, leaseId);
+    if (!isTransaction) settleOvertaken(target, { items, leaseId }, verdicts);
     return;
   }
   const named = items.map((item, i) => resolve(target, item, items.slice(0, i), acceptsLate));
+  const { lease: held, next } = cursor;
   const settling = settle(target, named);
   for (const it of named) verdicts[it.item.position] = verdictOf(it, settling);
+  if (held !== undefined && !held.isConflated) {
+    for (let offset = Math.max(next, held.from); offset < cursor.next; offset += 1) {
+      if (!named.some((it) => 'offset' in it && it.offset === offset))
+        (cursor.overtaken ??= []).push({ leaseId: held.id, offset });
+    }
+  }
+  const others = named.filter((it) => !('offset' in it)).map(({ item }) => item);
+  if (!isTransaction) settleOvertaken(target, { items: others, leaseId }, verdicts);
+}
+
+/** A message that only a later one has completed becomes a dead letter if it fails (wire contract §3.2, 9). */
+function settleOvertaken(
+  target: Place,
+  { items, leaseId }: { readonly items: readonly Item[]; readonly leaseId: string | undefined },
+  verdicts: ModelAckVerdict[],
+): void {
+  const { cursor, partition } = target;
+  const open = (cursor.overtaken ?? [])
+    .filter((it) => it.leaseId === (leaseId ?? it.leaseId))
+    .map(({ offset }) => offset)
+    .filter((offset) => offset >= partition.logStart && offset < cursor.next);
+  const itemsAt = Map.groupBy(items, (item, i) => {
+    const occurrences = open.filter((offset) => isNamedBy(partition.messages[offset]!, item));
+    const mentions = items.slice(0, i).filter(({ txn }) => txn === item.txn).length;
+    return occurrences[mentions] ?? Math.max(-1, ...occurrences);
+  });
+  for (const [offset, said] of [...itemsAt].sort(([a], [b]) => a - b)) {
+    if (offset < 0) continue;
+    const signal = said.find(({ status }) => status !== ACK_STATUS.COMPLETED);
+    if (signal !== undefined)
+      fileDeadLetter(target, { offset, retryCount: 0, errors: [signal.error ?? undefined] });
+    cursor.overtaken = cursor.overtaken!.filter((it) => it.offset !== offset);
+    for (const { position, status } of said) {
+      verdicts[position] = {
+        ...verdicts[position]!,
+        errors: [ACK_ERROR.NONE],
+        deadLettered: [status !== ACK_STATUS.COMPLETED],
+        noops: [signal === undefined],
+      };
+    }
+  }
+}
+
+/** A new leader does not know which messages were overtaken. */
+export function forgetOvertaken(queues: ModelQueues): void {
+  for (const { partitions } of queues.values())
+    for (const { cursors } of partitions.values())
+      for (const cursor of cursors.values()) cursor.overtaken = [];
 }
 
 /** Items of the batch that this very lease settled succeed again (wire contract §3.2, 2). */
@@ -119,8 +182,17 @@ function repeatVerdict(target: Place, item: Item, leaseId: string): ModelAckVerd
   // Whether the id of a message that retention removed is still known is open, too.
   const isKnown = named.some(({ offset }) => offset >= partition.logStart);
   const isCertain = cursor.settled.length === 1 && isKnown;
+  const { options, deadLetters } = target.queue;
+  const isDropped =
+    item.status === ACK_STATUS.FAILED && !options.deadLetterQueue && !options.dlqAfterMaxRetries;
+  const hasLetter = deadLetters.some(
+    (it) =>
+      it.partition === partition.name && it.group === target.group && batch.includes(it.message),
+  );
+  const isRepeat = item.status === ACK_STATUS.COMPLETED || isDropped || hasLetter;
+  const error = isRepeat ? ACK_ERROR.NONE : ACK_ERROR.UNRESOLVABLE;
   return {
-    errors: isCertain ? [ACK_ERROR.NONE] : [ACK_ERROR.NONE, ACK_ERROR.INVALID_LEASE],
+    errors: isCertain ? [error] : [error, ACK_ERROR.INVALID_LEASE],
     leaseReleased: isCertain ? [true] : YES_OR_NO,
     deadLettered: item.status === ACK_STATUS.COMPLETED ? [false] : YES_OR_NO,
     noops: item.status === ACK_STATUS.COMPLETED ? YES_OR_NO : [false],

@@ -11,7 +11,7 @@ import type {
   OutcomeOf,
   PopCommand,
 } from '@queen-ts/protocol';
-import { modelAck } from './ack.ts';
+import { forgetOvertaken, modelAck } from './ack.ts';
 import type { ModelAckVerdict } from './ack.ts';
 import { compareListing } from './compare-listing.ts';
 import { compareRows } from './compare-rows.ts';
@@ -165,6 +165,7 @@ export class SequenceRun {
     this.#close();
     this.trace.push('the replica takes the lead');
     this.#replicas.failOver();
+    forgetOvertaken(this.#model);
     this.#fairness.restart();
     this.#parked.clear(this.#replicas.leader);
   }
@@ -501,7 +502,7 @@ export class SequenceRun {
     const committed = expectKind(outcome, 'transaction');
     deepStrictEqual(obstacles.certain, [], 'obstacles of a committed transaction');
     acks.forEach((ack, i) => {
-      const expected = modelAck(this.#model, ack, this.#nowUs);
+      const expected = modelAck(this.#model, ack, this.#nowUs, true);
       compareAck(ack, committed.acks[i]!, expected);
     });
     if (push !== undefined) this.#comparePush(push, committed.push!);

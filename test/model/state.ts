@@ -70,6 +70,8 @@ export interface ModelCursor {
    * open: whether a lease that filed its head and gave the rest back counts as settled.
    */
   settled: readonly (ModelLease | undefined)[];
+  /** The messages that only the ack of a later one has completed, as far as this leader knows. */
+  overtaken?: { readonly leaseId: string; readonly offset: number }[];
   /** Where a pop may have moved it to since retention removed everything before (wire contract §2.5). */
   sealTo?: number;
 }

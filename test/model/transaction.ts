@@ -38,7 +38,7 @@ export function transactionObstacles(
     certain.add('rejected_ack');
   }
   for (const ack of acks) {
-    modelAck(copy, ack, nowUs).forEach((verdict, i) => {
+    modelAck(copy, ack, nowUs, true).forEach((verdict, i) => {
       const { lease, status } = ack.items[i]!;
       // Whether a live lease «holds» what it completed before is open.
       const isRepeat =

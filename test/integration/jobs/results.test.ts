@@ -51,6 +51,33 @@ test.each(['batch=3', 'batch=4'])(
   },
 );
 
+test('an overtaken job that fails becomes a dead letter, and can be retried', async () => {
+  const { submit, pop, ack, job, get, post, clock } = await start();
+  await submit('a', 'b', { id: 'c', dependsOn: ['a'] });
+  const wait = job('a?wait=true');
+  const [a, b] = await pop('batch=2');
+  await ack(b);
+  await clock.advance(5000);
+  await ack(a, { status: 'failed', error: 'boom' });
+  await clock.advance(1000);
+  expect(await wait).toMatchObject({ state: 'failed', error: 'boom' });
+  expect([(await get('/dlq')).total, await pop()]).toEqual([1, []]);
+  await post('/jobs/a/retry', {});
+  const [again] = await pop();
+  await ack(again, { result: 7 });
+  expect(await job('a')).toMatchObject({ state: 'completed', result: 7 });
+});
+
+test('the SDK fails a job whose successor it has acked', async () => {
+  const { broker, submit, job, get } = await start();
+  await submit('a', 'b');
+  const queen = broker.connect();
+  const [a, b] = await queen.queue('q').group('g').batch(2).wait(false).pop();
+  await queen.ack(b);
+  await queen.ack(a, false, { error: 'boom' });
+  expect([(await job('a')).state, (await get('/dlq')).total]).toEqual(['failed', 1]);
+});
+
 test('waits and dependents learn that an announced result has not come', async () => {
   const { broker, submit, pop, ack, get, post, clock } = await start();
   await submit('a', { id: 'b', dependsOn: ['a'] });

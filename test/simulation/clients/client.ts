@@ -237,7 +237,9 @@ export class Client {
       ] as const);
       return { message, status };
     });
-    const operation = ackOperation(this.#cluster, claim, settled);
+    // A worker that runs its batch in parallel acks a later message first. It acks the others some time later.
+    const isParallel = count > 1 && count < messages.length && claim.leaseId[3] % 2 === 0;
+    const operation = ackOperation(this.#cluster, claim, isParallel ? settled.slice(-1) : settled);
     this.#send(operation, (outcome) => {
       // A lost answer leaves the claim: the ack is repeated some time.
       if (outcome === undefined || count < messages.length) return;

@@ -77,6 +77,8 @@ export interface JobEvents {
   publicErrors(batch: AckedBatch): AckReports['errors'];
   /** Stores the results of items whose messages an ack of a later one had completed. */
   ackedLate(command: AckCommand, items: LateItems): void;
+  /** Call it before the dead letter of one such item, which did not complete. Returns its public error text. */
+  failedLate(batch: AckedBatch): string | undefined;
   /** Refuses acks whose reports cannot be stored. */
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined;
   /** A `retry` ack of the message at `offset` holds back an ordered cursor until `untilUs`. */

@@ -72,6 +72,7 @@ import {
   lacksResult,
   storeJob,
   updateJob,
+  withdrawCompletion,
 } from './records/write.ts';
 import type { Acked } from './records/write.ts';
 import { refuseReports } from './refuse-reports.ts';
@@ -357,6 +358,17 @@ export class JobTracker implements JobEvents {
       )
         completeJob(this.#context, job, report, { resultDueUs: state.nowUs + RESULT_GRACE_US });
     }
+  }
+
+  failedLate(batch: AckedBatch): string | undefined {
+    const { cursorRow, command, marks } = batch;
+    const at = this.#ownerOf(cursorRow);
+    const [item, offset] = [marks.items[0]!, marks.offsets[0]!];
+    const job = this.#jobs.at(placeAt(this.#state, at.row, offset));
+    if (job?.state === 'completed' && job.runner === at.group.number)
+      withdrawCompletion(this.#context, job);
+    this.#noteSignal(this.#jobAt(at, offset), command, item);
+    return this.publicErrors(batch)?.[item] ?? undefined;
   }
 
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined {

@@ -37,6 +37,19 @@ export function searchBatch(context: PlanContext, range: OffsetRange): void {
   context.matcher.resolveRepeats();
 }
 
+/** Resolves the ids that are in parts of delivered batches, as far as the budget allows. */
+export function searchRanges(
+  context: PlanContext,
+  work: AckWork,
+  ranges: readonly OffsetRange[],
+): void {
+  for (const [i, range] of ranges.entries()) {
+    if (context.matcher.unresolved === 0) break;
+    search(context, range, i === 0 ? {} : { budget: work.budget });
+  }
+  context.matcher.resolveRepeats();
+}
+
 /**
  * Resolves ids in a range of any size: the messages that a conflating pop skipped and delivered, or those ahead of a
  * cursor without a lease. Returns whether the budget was enough.

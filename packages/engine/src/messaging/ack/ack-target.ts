@@ -6,11 +6,12 @@ import type { AckCommand } from '@queen-ts/protocol';
 import type { DeadLetterRange } from '../../state/dead-letters.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { holdsLease, isConflated } from '../pop/leases.ts';
 import { searchAhead, searchBatch, searchConsumed } from './ack-search.ts';
-import type { AckVerdicts, AckWork } from './ack-work.ts';
+import type { AckVerdicts, AckWork, FoundCursor } from './ack-work.ts';
+import { noteOvertaken, settleOvertaken, unnamedRanges } from './overtaken.ts';
 import { deadLettersCostMax, settle } from './settle.ts';
 import type { Marks, Settling } from './settle.ts';
 
@@ -22,14 +23,6 @@ const DEAD_LETTER_COST_BYTES = 16;
 
 /** The parents of other groups that an ack without a lease may pass. */
 const PARENTS_SEARCHED_MAX = 1000;
-
-/** The cursor of a target's group in its partition. */
-interface FoundCursor {
-  readonly queue: QueueState;
-  readonly group: GroupState;
-  readonly partitionRow: number;
-  readonly cursorRow: number;
-}
 
 /** The result of searching a target's batch. */
 interface ResolvedPlace {
@@ -58,10 +51,20 @@ export function settleTarget(context: PlanContext, work: AckWork): void {
   }
   if (!holdsLease(context.state, work.command, work.target.items[0]!, found.cursorRow)) {
     judgeUnheldLease(context, work, found);
+    settleOvertaken(context, work, found, work.target.items);
     return;
   }
   const settling = resolveTarget(context, work, found);
   if (settling !== undefined) settleExamined(context, { work, settling });
+  const { items } = work.target;
+  if (settling?.marks.items.length === items.length) return;
+  const marked = new Set(settling?.marks.items);
+  settleOvertaken(
+    context,
+    work,
+    found,
+    items.filter((item) => !marked.has(item)),
+  );
 }
 
 /**
@@ -104,7 +107,9 @@ export function examineTarget(context: PlanContext, work: AckWork): ExaminedTarg
 export function settleExamined(context: PlanContext, examined: ExaminedTarget): void {
   const { work, settling } = examined;
   const { command, target, verdicts } = work;
+  const unnamed = unnamedRanges(context.state, settling);
   const result = settle(context, settling);
+  if (unnamed !== undefined) noteOvertaken(context.state, settling.cursorRow, unnamed);
   if (result.stoppedAt !== undefined) refuseFrom(settling.marks, verdicts, result.stoppedAt);
   target.items.forEach((item) => {
     if (result.isReleased) verdicts.leaseReleased[item] = 1;
@@ -221,11 +226,15 @@ function judgeUnheldLease(context: PlanContext, work: AckWork, cursor: FoundCurs
       return;
     }
     verdicts.leaseReleased[item] = 1;
-    verdicts.noops[item] = command.statuses[item] === ACK_STATUS.COMPLETED ? 1 : 0;
+    const status = command.statuses[item]!;
+    const mayBeDropped = status === ACK_STATUS.FAILED && !cursor.queue.keepsDeadLetters;
+    // This is no repeat: the message was completed, and the worker must not take its failure for recorded.
+    if (status !== ACK_STATUS.COMPLETED && !hasDeadLetter && !mayBeDropped)
+      verdicts.errors[item] = ACK_ERROR.UNRESOLVABLE;
+    verdicts.noops[item] = status === ACK_STATUS.COMPLETED ? 1 : 0;
     if (cursor.group.queue.jobCount > 0)
       (verdicts.noopOffsets ??= new Map()).set(item, matcher.offset(position));
-    const isSignal = asksForDeadLetter(command.statuses[item]!);
-    verdicts.deadLettered[item] = isSignal && hasDeadLetter ? 1 : 0;
+    verdicts.deadLettered[item] = asksForDeadLetter(status) && hasDeadLetter ? 1 : 0;
   });
 }
 

@@ -1,6 +1,7 @@
 // The types that the stages of an ack share: its targets, their verdicts and the budget.
 
 import type { AckCommand } from '@queen-ts/protocol';
+import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { AckBudget } from './ack-budget.ts';
 
 /** The verdicts of a command, with one value for each item. */
@@ -19,6 +20,14 @@ export interface AckTarget {
   readonly partition: number;
   /** Positions in the command, ascending. */
   readonly items: number[];
+}
+
+/** The cursor of a target's group in its partition. */
+export interface FoundCursor {
+  readonly queue: QueueState;
+  readonly group: GroupState;
+  readonly partitionRow: number;
+  readonly cursorRow: number;
 }
 
 /** A target with its command. */

@@ -314,7 +314,7 @@ function* strongestFrom(marks: Marks, from: number): Generator<readonly [number,
   }
 }
 
-function isAscending(offsets: readonly number[]): boolean {
+export function isAscending(offsets: readonly number[]): boolean {
   for (let i = 1; i < offsets.length; i += 1) {
     if (offsets[i]! <= offsets[i - 1]!) return false;
   }

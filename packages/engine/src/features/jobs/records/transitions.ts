@@ -9,6 +9,7 @@ const NEXT_STATES: Readonly<Record<JobState, readonly JobState[]>> = {
   waiting: JOB_STATES,
   // It waits again when it is given back, or has failed and will be retried.
   running: JOB_STATES,
+  // While its result is due, it counts as running.
   completed: ['erased'],
   // A retry, a replay or a seek opens it again. A worker of release 0.4.0 may report a success late.
   failed: ['waiting', 'completed', 'erased'],

@@ -89,7 +89,7 @@ export function storeJob<J extends Job | undefined>(
   const { state } = context;
   const jobs = state.feature(Jobs);
   assert(
-    !old || !wanted || mayBecome(old.state, wanted.state),
+    !old || !wanted || isPending(old) || mayBecome(old.state, wanted.state),
     () => `a job that is ${old!.state} becomes ${wanted!.state}`,
   );
   const job = wanted && withStoredData(context, old, wanted);
@@ -237,6 +237,16 @@ export function completeJob(
     acker: acked?.acker ?? job.acker,
   });
   storeJob(context, job, completed, isDue && !isKvWorker ? acked?.resultDueUs : undefined);
+}
+
+/** Opens a job again that an ack has completed without a report, unless its waits and dependents have gone on. */
+export function withdrawCompletion(context: PlanContext, job: Job): void {
+  if (isPending(job) && !hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.UNACKED))
+    updateJob(context, job, {
+      state: 'waiting',
+      flags: job.flags & ~WITHOUT_RESULT,
+      acker: undefined,
+    });
 }
 
 /** The change that a worker's report of success makes. */

@@ -1,0 +1,72 @@
+// Acks that arrive after the ack of a later message has completed theirs.
+
+import { expect, test } from 'vitest';
+import { Overtaken } from '../../state/overtaken.ts';
+import { bare, data, GROUP, item, withMessages } from '../../testing/deliveries.ts';
+
+function start(count = 3, options = {}) {
+  const { driver, pop } = withMessages(count, options);
+  const popped = pop();
+  const ack = (i, status?) => driver.ack([item(popped, i, status, 'boom')], GROUP)[0];
+  return { driver, pop, popped, ack, letters: () => driver.engine.state.deadLetters.count };
+}
+
+test.each(['failed', 'retry', 'dlq'])(
+  '%s files one dead letter, also if it is repeated',
+  (status) => {
+    const { ack, pop, letters } = start();
+    ack(2);
+    expect([ack(0, status), letters()]).toMatchObject([{ ok: true, dlq: true }, 1]);
+    expect([ack(0, status), letters()]).toMatchObject([{ ok: true }, 1]);
+    expect(data(pop())).toEqual([]);
+  },
+);
+
+test('the lease goes on for the rest of its batch', () => {
+  const { ack, letters } = start();
+  ack(1);
+  expect(ack(0, 'failed')).toMatchObject({ ok: true, dlq: true, released: false });
+  expect([ack(2), letters()]).toMatchObject([{ ok: true, released: true }, 1]);
+});
+
+test('later leases do not make the failure too late', () => {
+  const { driver, pop, popped, ack, letters } = start();
+  ack(2, 'dlq');
+  driver.push({ queue: 'q', data: 3 });
+  driver.ack([item(pop(), 0)], GROUP);
+  driver.wait(3600);
+  expect(ack(0, 'failed')).toMatchObject({ ok: true, dlq: true });
+  expect(driver.ack([bare(popped, 1, 'failed')], GROUP)).toMatchObject([{ ok: true, dlq: true }]);
+  expect(letters()).toBe(3);
+});
+
+test('a message that an ack has named stays completed, and its failure is refused', () => {
+  const { ack, letters } = start();
+  ack(0);
+  ack(2);
+  expect(ack(1)).toMatchObject({ ok: true, noop: true });
+  expect([0, 1, 2].map((i) => ack(i, 'failed').ok)).toEqual([false, false, false]);
+  expect(letters()).toBe(0);
+});
+
+test('a lease that expired cannot fail what its successor has passed', () => {
+  const { driver, pop, ack, letters } = start(2, { leaseTime: 1 });
+  driver.wait(2);
+  driver.ack([item(pop(), 1)], GROUP);
+  expect([ack(0, 'failed').ok, letters()]).toEqual([false, 0]);
+});
+
+test('a busy group forgets its own oldest ranges, and not those of another', () => {
+  const overtaken = new Overtaken();
+  const range = { leaseId: [1, 2, 3, 4], from: 0, toExclusive: 1 };
+  overtaken.add(1, 1, [range]);
+  for (let partition = 1; partition <= 100_000; partition += 1)
+    overtaken.add(2, partition, [range]);
+  expect([overtaken.of(1, 1), overtaken.of(2, 1), overtaken.of(2, 100_000)]).toEqual([
+    [range],
+    undefined,
+    [range],
+  ]);
+  for (let group = 3; group < 70_000; group += 1) overtaken.add(group, 1, [range]);
+  expect(overtaken.of(1, 1)).toBeUndefined();
+});

@@ -1,0 +1,120 @@
+// Acks of messages that the ack of a later message has completed (wire contract §3.2, step 9). The cursor cannot go
+// back, so a message that turns out to have failed becomes a dead letter.
+
+import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS } from '@queen-ts/protocol';
+import { Overtaken, without } from '../../state/overtaken.ts';
+import type { OvertakenRange } from '../../state/overtaken.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import { fileDeadLetter } from '../dead-letters/file.ts';
+import { isConflated } from '../pop/leases.ts';
+import { searchRanges } from './ack-search.ts';
+import type { AckWork, FoundCursor } from './ack-work.ts';
+import { isAscending } from './settle.ts';
+import type { Settling } from './settle.ts';
+
+/** The error text of such a dead letter if its ack has none. */
+const DEFAULT_ERROR = 'Not completed, but the ack of a later message had passed it';
+
+/** An item without a lease id is looked for in this many of the newest ranges. */
+const RANGES_WITHOUT_LEASE_MAX = 64;
+
+/** The cost of looking at one range, in bytes. */
+const RANGE_COST_BYTES = 16;
+
+/** The delivered messages that settling would pass unnamed if it got as far as its last item. Call it before that. */
+export function unnamedRanges(
+  state: State,
+  { cursorRow, marks }: Settling,
+): OvertakenRange[] | undefined {
+  const { cursors } = state;
+  if (!cursors.hasLease(cursorRow)) return undefined;
+  const from = cursors.heldFrom(cursorRow);
+  if (marks.offsets.every((offset, i) => offset === from + i)) return undefined;
+  const group = state.groups.get(cursors.index.groupOf(cursorRow))!;
+  if (isConflated(state, group, cursorRow)) return undefined;
+  const offsets = isAscending(marks.offsets)
+    ? marks.offsets
+    : marks.offsets.toSorted((a, b) => a - b);
+  const leaseId = cursors.leaseId(cursorRow);
+  return without({ leaseId, from, toExclusive: offsets.at(-1)! }, offsets);
+}
+
+/** Remembers those of the ranges that the cursor has passed. */
+export function noteOvertaken(state: State, cursorRow: number, ranges: OvertakenRange[]): void {
+  const { index, next } = state.cursors;
+  const passed = ranges.filter(({ toExclusive }) => toExclusive <= next.get(cursorRow));
+  const partition = state.partitions.number.get(index.partitionOf(cursorRow));
+  if (passed.length > 0) state.feature(Overtaken).add(index.groupOf(cursorRow), partition, passed);
+}
+
+/** Decides those of `items` that name an overtaken message, and replaces their verdicts. */
+export function settleOvertaken(
+  context: PlanContext,
+  work: AckWork,
+  cursor: FoundCursor,
+  items: readonly number[],
+): void {
+  const { state, matcher } = context;
+  const { command, target, verdicts } = work;
+  const ranges = rangesOfTarget(state, work, cursor);
+  if (ranges.length === 0) return;
+  matcher.start(command, items);
+  searchRanges(context, work, ranges);
+  const itemsAt = Map.groupBy(items, (_, position) => matcher.offset(position));
+  const at = { group: cursor.group, row: cursor.partitionRow };
+  const decided: number[] = [];
+  for (const [offset, named] of [...itemsAt].sort(([a], [b]) => a - b)) {
+    if (offset < 0 || context.jobs.isCancelled(at, offset)) continue;
+    const signal = named.find((item) => command.statuses[item] !== ACK_STATUS.COMPLETED);
+    const isRefused = signal !== undefined && !context.letters.hasRoom;
+    for (const item of named) {
+      const isCompleted = command.statuses[item] === ACK_STATUS.COMPLETED;
+      verdicts.errors[item] = isRefused ? ACK_ERROR.TOO_MUCH : ACK_ERROR.NONE;
+      verdicts.deadLettered[item] = Number(!isCompleted && !isRefused);
+      verdicts.noops[item] = Number(signal === undefined);
+      if (cursor.queue.jobCount > 0) (verdicts.noopOffsets ??= new Map()).set(item, offset);
+    }
+    if (isRefused) continue;
+    decided.push(offset);
+    if (signal !== undefined) fileOvertaken(context, work, cursor, { item: signal, offset });
+  }
+  if (decided.length > 0)
+    state.feature(Overtaken).forget(cursor.group.number, target.partition, decided);
+}
+
+/** The ranges of a target's lease, as far as they are retained and no seek has brought them back. */
+function rangesOfTarget(
+  state: State,
+  { command, target }: AckWork,
+  { group, partitionRow, cursorRow }: FoundCursor,
+): Parameters<typeof searchRanges>[2] {
+  const all = state.feature(Overtaken).of(group.number, target.partition) ?? [];
+  state.openBlocks.charge(all.length * RANGE_COST_BYTES);
+  const first = target.items[0]!;
+  const own =
+    command.leaseKinds[first] === ACK_LEASE.NONE
+      ? all.slice(-RANGES_WITHOUT_LEASE_MAX)
+      : all.filter(({ leaseId }) =>
+          leaseId.every((word, i) => word === command.leaseIds[first * ID_WORDS + i]),
+        );
+  return own
+    .map(({ from, toExclusive }) => ({
+      partitionRow,
+      from: Math.max(from, state.partitions.logStart.get(partitionRow)),
+      toExclusive: Math.min(toExclusive, state.cursors.next.get(cursorRow)),
+    }))
+    .filter(({ from, toExclusive }) => from < toExclusive);
+}
+
+function fileOvertaken(
+  context: PlanContext,
+  { command, target }: AckWork,
+  { group, cursorRow }: FoundCursor,
+  { item, offset }: { readonly item: number; readonly offset: number },
+): void {
+  const marks = { offsets: [offset], items: [item] };
+  const error = context.jobs.failedLate({ cursorRow, command, marks }) ?? DEFAULT_ERROR;
+  const { partition } = target;
+  fileDeadLetter(context, { partition, group: group.number, offset, retryCount: 0, error });
+}
