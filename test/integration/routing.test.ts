@@ -135,14 +135,15 @@ describe('a reading queue', () => {
     const originals = await take(queen.queue('orders'));
     for (const queue of ['large', 'chained']) {
       const copies = await take(queen.queue(queue));
-      expect(totals(copies)).toEqual([101, 103, 102]);
+      expect(totals(copies).filter((it) => it !== 104)).toEqual([101, 103, 102]);
+      expect(totals(copies)).toContain(104);
       for (const { id, transactionId, data, partition } of copies) {
         expect(originals).toContainEqual(expect.objectContaining({ id, transactionId, data }));
-        expect(partition).toBe('eu');
+        expect(partition).toBe(data.region ?? 'Default');
       }
       expect((await queen.ack(copies)).error).toBeUndefined();
     }
-    expect((await queen.admin.getQueue('large')).route.unrouted).toBe(1);
+    expect((await queen.admin.getQueue('large')).route.unrouted).toBe(0);
   });
 
   it('keeps equal transaction ids of two partitions, and acks them one by one', async () => {

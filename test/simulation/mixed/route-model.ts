@@ -156,8 +156,8 @@ export class RouteModel {
     const matches =
       condition === undefined ||
       (condition.op === '=' ? kind === condition.value : kind >= condition.value);
-    const target = rule.partitionBy === 'same' ? place.source.name : owner;
-    if (matches && target !== undefined) route.due.push({ ...place, message, target });
+    const target = rule.partitionBy === 'same' ? place.source.name : (owner ?? 'Default');
+    if (matches) route.due.push({ ...place, message, target });
   }
 }
 

@@ -74,7 +74,9 @@ const routeHealth = {
   catchingUp: z.boolean(),
   lagSeconds: Count,
   stalled: z.string().nullable().describe('Why it cannot go on.'),
-  unrouted: Count.describe('Matches without a usable `partitionBy` value.'),
+  unrouted: Count.describe(
+    'Matches that releases up to 0.6.0 left out, because they had no usable `partitionBy` value.',
+  ),
   expired: Count.describe('Messages that were removed before it had read them.'),
   expiredIsUpperBound: z
     .literal(true)

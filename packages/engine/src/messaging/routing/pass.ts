@@ -5,6 +5,7 @@ import { utf8Size } from '@queen-ts/base';
 import {
   BrokerError,
   Candidate,
+  DEFAULT_PARTITION,
   DEFAULT_TENANT,
   isPlaceholder,
   isSealed,
@@ -64,9 +65,6 @@ interface Progress {
 interface Reader {
   readonly route: Route;
   copies: Copies | undefined;
-  /** The matches in this batch that have no usable partition name, and those in stored batches. */
-  unrouted: number;
-  unroutedStored: number;
 }
 
 export class Pass {
@@ -98,8 +96,6 @@ export class Pass {
     this.#readers = routes.map((route) => ({
       route,
       copies: undefined,
-      unrouted: 0,
-      unroutedStored: 0,
     }));
     this.#stored = { position, floorUs };
   }
@@ -253,15 +249,11 @@ export class Pass {
       copies!.jobs.push({ owner, partition: partition!, position: copies!.count - 1 });
   }
 
-  /** Returns the partition of the copy, if it has one. */
-  #copy(reader: Reader, rule: Rule<QueueState>): string | undefined {
+  /** Returns the partition of the copy. */
+  #copy(reader: Reader, rule: Rule<QueueState>): string {
     const message = this.#message;
     const { queue } = reader.route;
     const partition = partitionOfCopy(message, rule, queue);
-    if (partition === undefined) {
-      reader.unrouted += 1;
-      return undefined;
-    }
     const wasSealed = isSealed(message.block);
     // A hidden queue has the name of its source, so the stored seal is valid there too.
     const mustSeal =
@@ -292,8 +284,6 @@ export class Pass {
     const stall =
       copies && this.#context.within({ access }, (context) => appendCopies(context, route, copies));
     if (stall !== undefined) this.#leave(reader, stall);
-    else reader.unroutedStored += reader.unrouted;
-    reader.unrouted = 0;
     return stall === undefined;
   }
 
@@ -312,9 +302,9 @@ export class Pass {
     this.#context.emit({ kind: 'routesAdvanced', queues, position: progress.position, floorUs });
   }
 
-  #noteHealth({ route, unroutedStored }: Reader, stall: string | undefined): void {
-    if (unroutedStored === 0 && stall === route.stall) return;
-    const counts = { unrouted: route.unrouted + unroutedStored, expired: route.expired };
+  #noteHealth({ route }: Reader, stall: string | undefined): void {
+    if (stall === route.stall) return;
+    const counts = { unrouted: route.unrouted, expired: route.expired };
     this.#context.emit({ kind: 'routeHealth', queue: route.queue.number, stall, ...counts });
   }
 }
@@ -347,12 +337,12 @@ function ruleFor(
   return undefined;
 }
 
-/** The partition of `queue` in which a rule puts its copy of a message, if any. */
+/** The partition of `queue` in which a rule puts its copy of a message. As in a push, no name means `Default`. */
 export function partitionOfCopy(
   message: Candidate,
   { partitionOf, stored }: Rule<QueueState>,
   queue: QueueState,
-): string | undefined {
+): string {
   if (partitionOf === undefined) return message.partition;
   const value = partitionOf(message);
   if (typeof value !== 'number') return nameOf(value, queue);
@@ -361,16 +351,16 @@ export function partitionOfCopy(
   return nameOf(isExact ? JSON.stringify(value) : message.numberText(stored.partitionBy), queue);
 }
 
-/** The name of a partition for the value of `partitionBy`, if it gives one. */
-function nameOf(name: unknown, queue: QueueState): string | undefined {
-  if (typeof name !== 'string' || name === '' || !name.isWellFormed()) return undefined;
+/** The name of a partition for the value of `partitionBy`. */
+function nameOf(name: unknown, queue: QueueState): string {
+  if (typeof name !== 'string' || name === '' || !name.isWellFormed()) return DEFAULT_PARTITION;
   const sizes = {
     tenant: DEFAULT_TENANT.length,
     queue: utf8Size(queue.name),
     partition: utf8Size(name),
     group: 0,
   };
-  return nameBudgetError(sizes) === undefined ? name : undefined;
+  return nameBudgetError(sizes) === undefined ? name : DEFAULT_PARTITION;
 }
 
 /** Appends all copies, or none and returns why. */
