@@ -95,7 +95,12 @@ class Run {
       driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], at.group);
       if (left === 1 && this.#dice.chance(0.3)) this.cancel(this.#log.at(-1));
       const [{ deadLetterId: id }] = driver.deadLetters();
-      driver.plan({ kind: 'replayDeadLetter', id, messageId: driver.mintId() });
+      driver.plan({
+        kind: 'replayDeadLetter',
+        id,
+        onlyFailedGroup: false,
+        messageId: driver.mintId(),
+      });
       this.#log.push(this.#log.at(-1));
     }
     if (this.#dice.chance(0.5)) this.cancel(this.#log.at(-1));

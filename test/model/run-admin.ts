@@ -198,6 +198,8 @@ function replay(world: AdminWorld, operation: Extract<Operation, { readonly op: 
     id: picked?.view.id ?? [1, 0x7000, 0x8000_0000, 77],
     queue: operation.queue === null ? undefined : QUEUES[operation.queue],
     partition: operation.partition === null ? undefined : PARTITIONS[operation.partition],
+    // `reservations.test.ts` has the model of the default.
+    onlyFailedGroup: false,
     messageId: world.mint(),
   } as const;
   if (world.paused.push && picked !== undefined) {

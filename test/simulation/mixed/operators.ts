@@ -187,7 +187,7 @@ export function* handleDeadLetter(scene: Scene): Script {
     id,
     queue: undefined,
     partition: undefined,
-    onlyFailedGroup: dice.chance(0.3),
+    onlyFailedGroup: dice.chance(0.3) ? undefined : false,
     messageId: scene.mint(),
     sealing: SEALING.WAIVED,
   } as const;

@@ -120,6 +120,11 @@ function cancelAfterReplay(driver: EngineDriver): void {
   const [message] = driver.pop(at).messages;
   driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], at.group);
   const id = driver.deadLetters().at(-1).deadLetterId;
-  plan(driver, { kind: 'replayDeadLetter', id, messageId: driver.mintId() });
+  plan(driver, {
+    kind: 'replayDeadLetter',
+    id,
+    onlyFailedGroup: false,
+    messageId: driver.mintId(),
+  });
   plan(driver, { kind: 'changeJob', id: 'again', action: 'cancel' });
 }

@@ -26,7 +26,8 @@ export function addEdit(parent: Command, context: CliContext): void {
     .option('-p, --partition <name>', 'its partition', parseName, 'Default')
     .requiredOption('--offset <offset>', 'its offset', wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .option('-g, --group <group>', 'its group, if several have failed it', parseName)
-    .option('--only-failed-group', 'deliver it only to that group')
+    .option('--only-failed-group', 'deliver it only to that group (default)')
+    .option('--no-only-failed-group', 'deliver it to every group')
     .option('-y, --yes', 'accepted as by the other dlq commands; this one never asks');
   withJsonArgument(command, 'payload').action(
     (queue: string, argument: string | undefined, options: EditOptions) =>
@@ -43,7 +44,7 @@ export function addEdit(parent: Command, context: CliContext): void {
   );
   withExamples(command, [
     `queen-ts dlq edit orders -p customer-7 --offset 17 '{"total":95}'`,
-    'queen-ts dlq edit orders -p customer-7 --offset 17 --file fixed.json --only-failed-group',
+    'queen-ts dlq edit orders -p customer-7 --offset 17 --file fixed.json',
   ]);
 }
 

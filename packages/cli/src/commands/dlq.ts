@@ -99,14 +99,18 @@ function addList(parent: Command, context: CliContext): void {
 function addRedrive(parent: Command, context: CliContext): void {
   const toQueue = new Option('--to-queue <queue>', 'send them to another queue');
   const command = changeCommand(parent, 'redrive', 'push dead letters again, oldest first')
-    .option('--only-failed-group', 'deliver each only to the group that failed it')
-    .addOption(toQueue.argParser(parseName).conflicts('onlyFailedGroup'))
+    .option('--only-failed-group', 'deliver each only to the group that failed it (default)')
+    .option('--no-only-failed-group', 'deliver each to every group')
+    .addOption(toQueue.argParser(parseName))
     .option('--to-partition <name>', 'send them to another partition', parseName)
     .action((queue: string, options: RedriveOptions) =>
       withBroker(context, options, (session) => {
         const { onlyFailedGroup } = options;
         const destination = { queue: options.toQueue, partition: options.toPartition };
-        const who = onlyFailedGroup === true ? 'the failed group only' : 'every group';
+        const who =
+          (onlyFailedGroup ?? (destination.queue ?? queue) === queue)
+            ? 'the failed group only'
+            : 'every group';
         return change(context, session, options, {
           queue,
           describe: (amount) =>
@@ -121,7 +125,7 @@ function addRedrive(parent: Command, context: CliContext): void {
     );
   withExamples(command, [
     'queen-ts dlq redrive orders --error timeout --dry-run',
-    'queen-ts dlq redrive orders --group billing --only-failed-group --rate 100',
+    'queen-ts dlq redrive orders --group billing --rate 100',
   ]);
 }
 

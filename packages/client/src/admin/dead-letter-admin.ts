@@ -49,9 +49,9 @@ export interface BulkOptions<Totals> {
 /** What a redrive has done. A duplicate is kept as a dead letter, because its copy exists already. */
 export type RedriveTotals = { readonly moved: number; readonly duplicates: number };
 
-/** Where a copy goes. Default: to the end of its own partition, for every group. */
+/** Where a copy goes. Default: to the end of its own partition, for the group that failed. */
 export interface RedriveOptions extends BulkOptions<RedriveTotals> {
-  /** Only the group that failed gets the copy. Needs the original queue. */
+  /** Only the group that failed gets the copy. Needs the original queue, and is the default there. */
   readonly onlyFailedGroup?: boolean | undefined;
   readonly destination?:
     { readonly queue?: string | undefined; readonly partition?: string | undefined } | undefined;
@@ -67,7 +67,7 @@ export interface DeadLetterMatches<T = unknown> {
  * Search, redrive and purge.
  *
  * @example
- * await queen.deadLetters.redrive({ queue: 'orders', error: 'timeout' }, { onlyFailedGroup: true });
+ * await queen.deadLetters.redrive({ queue: 'orders', error: 'timeout' });
  */
 export class DeadLetters {
   readonly #connection: Connection;

@@ -116,7 +116,7 @@ function aged({ state }: EngineView, row: number, counted: Counted): Aged {
 
 /**
  * Once the leader has done the work that is due, a cancelled job is pending only because of a lease. A copy for another
- * group is pending only as the head, beside cancelled jobs, or while one of the two groups has no cursor.
+ * group is pending only as the first message of a group without a cursor.
  */
 function checkSkipped(
   { state }: EngineView,
@@ -124,7 +124,7 @@ function checkSkipped(
   group: GroupState,
   { row, number, pending }: Aged,
 ): void {
-  const { partitions, cursors, groups, nowUs } = state;
+  const { partitions, cursors, nowUs } = state;
   const { side } = state.feature(Jobs);
   const [cancelled, copies] = [raw.cancelledIn(group.queue, row), raw.copiesIn(row)];
   if (!group.isRegistered || cancelled.length + copies.size === 0) return;
@@ -135,10 +135,6 @@ function checkSkipped(
     cancelled.some(
       (it) => it.first <= offset && offset <= it.last && (it.group ?? group.name) === group.name,
     );
-  const mayCountCopy = (owner: number): boolean =>
-    cursorRow === 0
-      ? cursors.find(row, owner) === 0 || groups.get(owner)!.name === QUEUE_MODE_GROUP
-      : cancelled.length > 0;
   const isHeld = (offset: number): boolean =>
     (cursorRow !== 0 && cursors.deliveries.leaseExpiresUs.get(cursorRow) > nowUs) ||
     (group.isPopMode && handed.has(offset) && raw.isHeld(handed.get(offset)!, nowUs)) ||
@@ -149,7 +145,7 @@ function checkSkipped(
   for (let offset = logStart; offset < partitions.tail.get(row); offset += 1) {
     if (offset < fresh && !handed.has(offset)) continue;
     const owner = copies.get(offset) ?? group.number;
-    if (owner !== group.number) held += Number(live + held === 0 || mayCountCopy(owner));
+    if (owner !== group.number) held += Number(live + held === 0 && cursorRow === 0);
     else if (!isCancelled(offset)) live += 1;
     else if (isHeld(offset)) held += 1;
   }

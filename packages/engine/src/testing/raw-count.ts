@@ -99,12 +99,12 @@ export class RawCount {
     const { cursors, partitions } = this.#state;
     const cursorRow = cursors.find(row, group.number);
     const { handed, fresh } = this.unsettled(group, row);
-    if (cursorRow === 0) return this.#withoutCursor(group.queue, row, fresh);
+    if (cursorRow === 0) return this.#withoutCursor(row, fresh, group);
     const [number, tail] = [partitions.number.get(row), partitions.tail.get(row)];
     const from = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(row));
-    // The head and the hand-outs count whatever they are, and so do hand-outs that retention has overtaken.
+    // The hand-outs count whatever they are, and so do a cancelled head and hand-outs that retention has overtaken.
     const skipped = (start: number, end: number): number =>
-      this.#skipped(group, row, Math.max(start, fresh, from + 1), end);
+      this.#skipped(group, row, from, [Math.max(start, fresh), end]);
     const pending = Math.min(tail - from, handed.size + tail - fresh) - skipped(0, tail);
     if (group.isPopMode) {
       const held = [...handed.values()].filter((it) => this.isHeld(it));
@@ -126,36 +126,50 @@ export class RawCount {
     const readers = queue.groups.filter(hasCursor);
     const deciding = readers.some(isNamed) ? readers.filter(isNamed) : readers;
     const subscribed = queue.groups.filter((it) => isNamed(it) && !hasCursor(it));
-    const all = [...deciding, ...subscribed].map((it) => this.ofGroup(it, row));
-    if (readers.length === 0)
-      all.push(this.#withoutCursor(queue, row, partitions.logStart.get(row)));
+    const all = [
+      ...deciding.map((it) => this.ofGroup(it, row)),
+      ...subscribed.map((it) => this.#withoutCursor(row, this.#startOf(it, row))),
+    ];
+    if (readers.length === 0) all.push(this.#withoutCursor(row, partitions.logStart.get(row)));
     const pending = Math.max(...all.map((it) => it.pending));
     const leased = readers.reduce((sum, it) => sum + this.ofGroup(it, row).processing, 0);
     const from = Math.min(...all.map((it) => it.from));
     return { number: all[0]!.number, pending, processing: Math.min(pending, leased), from };
   }
 
-  /** Behind the head, it leaves out the copies for named groups that have a cursor. */
-  #withoutCursor({ groups }: QueueState, row: number, from: number): Counted {
-    const { cursors, partitions } = this.#state;
+  /** Behind the head, it leaves out the copies for other groups, or without `group` for named ones that have a cursor. */
+  #withoutCursor(row: number, from: number, group?: GroupState): Counted {
+    const { cursors, groups, partitions } = this.#state;
     let pending = partitions.tail.get(row) - from;
     for (const [offset, owner] of this.copiesIn(row)) {
-      const isNamed = groups.some((it) => it.number === owner && it.name !== QUEUE_MODE_GROUP);
-      pending -= Number(offset > from && isNamed && cursors.find(row, owner) !== 0);
+      const isForeign = group
+        ? owner !== group.number
+        : groups.get(owner)?.name !== QUEUE_MODE_GROUP && cursors.find(row, owner) !== 0;
+      pending -= Number(offset > from && isForeign);
     }
     return { number: partitions.number.get(row), pending, processing: 0, from };
   }
 
-  /** The cancelled jobs in the runs that start in a range, or the copies for other groups if those are more. */
-  #skipped(group: GroupState, row: number, from: number, toExclusive: number): number {
+  /** The cancelled jobs in the runs that start in a range behind the head, and the other copies for other groups. */
+  #skipped(
+    group: GroupState,
+    row: number,
+    head: number,
+    [from, toExclusive]: readonly [number, number],
+  ): number {
     if (from >= toExclusive) return 0;
     const isInside = (offset: number): boolean => offset >= from && offset < toExclusive;
-    const cancelled = this.cancelledIn(group.queue, row)
-      .filter((it) => isInside(it.first) && (it.group ?? group.name) === group.name)
-      .reduce((sum, it) => sum + it.last - it.first + 1, 0);
-    const copies = [...this.copiesIn(row)].filter(
-      ([offset, owner]) => isInside(offset) && owner !== group.number,
+    const runs = this.cancelledIn(group.queue, row).filter(
+      (it) => it.first > head && isInside(it.first) && (it.group ?? group.name) === group.name,
     );
-    return Math.max(Math.min(cancelled, toExclusive - from), copies.length);
+    const cancelled = runs.reduce((sum, it) => sum + it.last - it.first + 1, 0);
+    const copies = [...this.copiesIn(row)].filter(
+      ([offset, owner]) =>
+        isInside(offset) &&
+        owner !== group.number &&
+        !runs.some((it) => it.first <= offset && offset <= it.last),
+    );
+    const behindHead = Math.min(cancelled, toExclusive - Math.max(from, head + 1));
+    return Math.min(toExclusive - from, behindHead + copies.length);
   }
 }

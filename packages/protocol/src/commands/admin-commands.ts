@@ -64,8 +64,8 @@ export interface ReplayDeadLetterCommand {
   /** Destination; undefined means where it came from. */
   readonly queue: string | undefined;
   readonly partition: string | undefined;
-  /** Only the group that failed gets the copy, which must stay in its queue. */
-  readonly onlyFailedGroup?: boolean;
+  /** Only the group that failed gets the copy, which must stay in its queue. Default: true if it does. */
+  readonly onlyFailedGroup?: boolean | undefined;
   /** The job that is retried. While an open job has its key, nothing is replayed, and the result is `gone`. */
   readonly job?: string;
   /** Id of the new message. */

@@ -105,7 +105,7 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const isSeeded = cursorRow === 0 && group?.isRegistered === true;
   const from = isSeeded ? seedOfGroup(state, group, row) : unsettled.from;
   const tail = partitions.tail.get(row);
-  const pending = isSeeded ? countWithoutCursor(state, row, from) : unsettled.pending;
+  const pending = isSeeded ? countWithoutCursor(state, row, from, { group }) : unsettled.pending;
   const lag = lagOf(view, pending === 0 ? Infinity : state.blocks.createdUs(row, from));
   const handouts = group?.isPopMode === true ? countHandouts(view, cursorRow, group) : undefined;
   const cap = group && handouts && holdingCap(view, group, row);

@@ -10,6 +10,7 @@ import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
 import { countedQueues, eachTimedPartition, retainedBacklog } from '../totals/backlog.ts';
+import type { Backlog } from '../totals/backlog.ts';
 import { pageByName } from './name-page.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
 
@@ -68,7 +69,7 @@ export function* readQueueDepth(
     if (pending > 0 && ready === 0) held.partitions += 1;
   });
   const readers = readersOf(queue, filter.group);
-  const backlog = retainedBacklog(queue, readers);
+  const backlog = backlogOf(queue, readers);
   return {
     queue: queue.name,
     pending: backlog.pending,
@@ -85,10 +86,13 @@ export function* readQueueDepth(
 
 /** The queue itself, or that of a filtered group with a larger backlog. */
 function deepestOf(queue: QueueState): QueueState {
-  const pendingOf = (it: QueueState): number =>
-    retainedBacklog(it, readersOf(it, undefined)).pending;
+  const pendingOf = (it: QueueState): number => backlogOf(it, readersOf(it, undefined)).pending;
   const [first = queue, ...others] = countedQueues(queue);
   return others.reduce((a, b) => (pendingOf(b) > pendingOf(a) ? b : a), first);
+}
+
+function backlogOf(queue: QueueState, readers: readonly GroupState[]): Backlog {
+  return retainedBacklog(queue, readers.length === 1 ? readers[0]! : readers);
 }
 
 /** The groups whose depth is counted. */
@@ -116,7 +120,9 @@ function depthOf(
 ): Depth {
   let slowest: Depth | undefined;
   for (const group of readers) {
-    const depth = depthFor(view, queue, row, group);
+    // As in the totals, several groups without a cursor count as any one.
+    const isAny = readers.length > 1 && view.state.cursors.find(row, group.number) === 0;
+    const depth = depthFor(view, queue, row, isAny ? undefined : group);
     if (slowest === undefined || depth.pending > slowest.pending) slowest = depth;
   }
   return slowest ?? depthFor(view, queue, row, undefined);

@@ -196,7 +196,7 @@ function* groupBacklog(view: EngineView, group: GroupState): Read<Backlog> {
   const { queue, tally } = group;
   const { unread } = tally;
   if (unread === undefined) return { pending: tally.pending, partitions: tally.lagging.size };
-  if (unread.startUs === 0) return retainedBacklog(queue, [group]);
+  if (unread.startUs === 0) return retainedBacklog(queue, group);
   const pending = (yield* countUnread(view, group, unread)) + tally.pending;
   return { pending, partitions: tally.lagging.size + unread.partitions.size };
 }
@@ -216,13 +216,16 @@ export function* countInFlight(view: EngineView, group: GroupState): Read<number
 /**
  * Counts, in each partition, what the slowest of some groups has not settled; without a cursor that is every
  * retained message. The totals must be flushed.
- * @param groups none, one, or all named groups that are registered or have a cursor.
+ * @param groups one group, or a list with none or all of the named groups that are registered or have a cursor.
  */
-export function retainedBacklog(queue: QueueState, groups: readonly GroupState[]): Backlog {
+export function retainedBacklog(
+  queue: QueueState,
+  groups: GroupState | readonly GroupState[],
+): Backlog {
   const { tally, retainedMessages } = queue;
-  const only = groups.length === 1 ? groups[0]!.tally : undefined;
-  const settled = only?.settled ?? tally?.settledByAll?.[groups.length * 2] ?? 0;
-  const done = only?.settledPartitions ?? tally?.settledByAll?.[groups.length * 2 + 1] ?? 0;
+  const [only, at] = 'tally' in groups ? [groups.tally, 0] : [undefined, groups.length * 2];
+  const settled = only?.settled ?? tally?.settledByAll?.[at] ?? 0;
+  const done = only?.settledPartitions ?? tally?.settledByAll?.[at + 1] ?? 0;
   const reserved = (only ? tally?.reserved : tally?.reservedAndSettled) ?? 0;
   return {
     pending: retainedMessages - reserved - settled,
@@ -307,7 +310,9 @@ function* countUnread(view: EngineView, group: GroupState, unread: Unread): Read
       const row = queue.partitions.row(ordinal);
       const us = row === 0 ? Infinity : timeAt(row);
       if (us === Infinity) return us;
-      count += countWithoutCursor(state, row, state.blocks.firstSince(row, startUs)!.baseOffset);
+      count += countWithoutCursor(state, row, state.blocks.firstSince(row, startUs)!.baseOffset, {
+        group,
+      });
       return us;
     });
     counts!.setValue(bucket, count);

@@ -29,7 +29,7 @@ export function planRedrive(
     if (row === 0) continue;
     const rest = { ...command.searched, after: state.deadLetters.number.get(row) - 1 };
     if (rowsLeft <= 0 || state.openBlocks.costBytes >= costEnd) return { ...counts, rest };
-    rowsLeft -= replay.onlyFailedGroup === true ? groupCount : 1;
+    rowsLeft -= replay.onlyFailedGroup === false ? 1 : Math.max(1, groupCount);
     const outcome = planReplayDeadLetter(context, replay);
     const error = outcome.kind === 'refused' ? outcome : outcome.push?.errors?.get(0);
     if (error !== undefined) {

@@ -17,7 +17,7 @@ import {
 } from '@queen-ts/protocol';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { QueueState } from '../../state/queue-state.ts';
+import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { planPush } from '../push/push.ts';
 import { encryptionRequired } from '../push/sealing.ts';
 import { singlePush } from '../push/single-push.ts';
@@ -43,10 +43,11 @@ export function planReplayDeadLetter(
   const number = state.deadLetters.number.get(row);
   const offset = state.deadLetters.offset.get(row);
   const groupNumber = state.deadLetters.group.get(row);
-  const isReserved = command.onlyFailedGroup === true;
+  const isReserved = command.onlyFailedGroup ?? queue === source.name;
   const refusal =
     refuseLongNames(command, queue, partition) ??
-    (isReserved ? refuseReservation(context, source, queue) : undefined);
+    (isReserved ? refuseReservation(context, source, queue) : undefined) ??
+    (isReserved ? refuseGuessedGroup(command, state.groups.get(groupNumber)!) : undefined);
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
@@ -118,11 +119,28 @@ function refuseReservation(
 ): Refused | undefined {
   if (source.routing?.retiredFrom !== undefined) {
     const message =
-      'the filtered group of this dead letter was deleted: create it again, or omit onlyFailedGroup';
+      'the filtered group of this dead letter was deleted: create it again, or send onlyFailedGroup: false for every group';
     return { kind: 'refused', code: 'bad_request', message };
   }
   if (queue === source.name) return context.quotas.refuseStateGrowth(context, { bytes: RUN_BYTES });
   const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';
+  return { kind: 'refused', code: 'bad_request', message };
+}
+
+/** A copy for a deleted group would reach nobody. */
+function refuseGuessedGroup(
+  command: ReplayDeadLetterCommand,
+  group: GroupState,
+): Refused | undefined {
+  if (
+    command.onlyFailedGroup !== undefined ||
+    group.isRegistered ||
+    group.cursors > 0 ||
+    group.queue.isHidden
+  )
+    return undefined;
+  const message =
+    'the group of this dead letter was deleted: send onlyFailedGroup: false for every group, or true to keep the copy for it';
   return { kind: 'refused', code: 'bad_request', message };
 }
 

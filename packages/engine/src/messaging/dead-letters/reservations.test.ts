@@ -16,7 +16,6 @@ function redrive(driver, letters = driver.deadLetters()) {
   const replays = letters.map(({ deadLetterId: id }) => ({
     kind: 'replayDeadLetter',
     id,
-    onlyFailedGroup: true,
     messageId: driver.mintId(),
   }));
   return driver.plan({ kind: 'redrive', queue, replays, searched: { after: 0, before: 1e6 } });
@@ -160,6 +159,43 @@ test.each(['ordered', 'pop'])(
     }
   },
 );
+
+function pendingByGroup(driver) {
+  checkTotals(driver.engine, driver.engine.nowUs);
+  const [{ groups }] = completed(readTotals(driver.engine.view(driver.engine.nowUs)));
+  return Object.fromEntries(groups.map((it) => [it.group, it.pending]));
+}
+
+test('a copy does not count for a group that a seek has put in front of it', () => {
+  const driver = new EngineDriver();
+  driver.push({ queue, data: 0 });
+  drain(driver, 'b');
+  consume(driver, 'a', 'dlq');
+  driver.wait(5);
+  const atUs = driver.nowUs;
+  redrive(driver);
+  driver.plan({ kind: 'seek', queue, group: 'b', target: { kind: 'instant', atUs }, from: 0 });
+  expect(pendingByGroup(driver)).toEqual({ a: 1, b: 0 });
+});
+
+test('a copy for queue mode does not count for a group that has yet to read its partition', () => {
+  const driver = new EngineDriver();
+  driver.push({ queue, partition: 'first', data: 'x' });
+  drain(driver, 'b');
+  drain(driver, undefined);
+  driver.push({ queue, data: 0 });
+  consume(driver, undefined, 'dlq');
+  redrive(driver);
+  expect(pendingByGroup(driver)).toMatchObject({ b: 1 });
+});
+
+test('a replay for a deleted group must say who gets it', () => {
+  const driver = new EngineDriver();
+  driver.push({ queue, data: 0 });
+  consume(driver, 'a', 'dlq');
+  driver.plan({ kind: 'deleteGroup', queue, group: 'a', withRegistration: true, from: 0 });
+  expect(redrive(driver)).toMatchObject({ message: expect.stringContaining('onlyFailedGroup') });
+});
 
 test('a pop of one partition and a conflating group pass the copy too', () => {
   const driver = withCopy();

@@ -269,7 +269,7 @@ describe('a replay', () => {
       'replayDeadLetter',
     );
 
-  test('moves the message to the tail of its partition, for every group', () => {
+  test('moves the message to the tail of its partition, for the group that failed', () => {
     const driver = withDeadLetters(1);
     const { deadLetterId } = driver.deadLetters()[0]!;
     const before = driver.entries.length;
@@ -287,7 +287,7 @@ describe('a replay', () => {
     expect(driver.pop({ queue: 'q', group: 'g' }).messages).toMatchObject([
       { id, data: 0, offset: 1 },
     ]);
-    expect(data(driver.pop({ queue: 'q', group: 'h' }))).toEqual([0, 0]);
+    expect(data(driver.pop({ queue: 'q', group: 'h' }))).toEqual([0]);
   });
 
   test('creates a destination that does not exist', () => {

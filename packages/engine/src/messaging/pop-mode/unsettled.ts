@@ -33,7 +33,10 @@ export function countUnsettled(
   const next = cursorRow === 0 ? 0 : cursors.next.get(cursorRow);
   const from = Math.max(next, partitions.logStart.get(row));
   const open = handouts.open(cursorRow);
-  const pending = countPending(state, row, cursorRow);
+  const pending =
+    cursorRow === 0
+      ? countWithoutCursor(state, row, from, { group })
+      : countPending(state, row, cursorRow);
   if (group?.isPopMode === true) {
     return { next, from, pending, processing: Math.min(pending, countLeased(view, cursorRow)) };
   }
@@ -58,10 +61,10 @@ export function countUncancelled(
   const length = Math.max(0, toExclusive - from);
   if (state.cancelled.isEmpty && state.reserved.isEmpty) return length;
   if (cursorRow === 0 || group === undefined)
-    return countWithoutCursor(state, row, from, toExclusive);
+    return countWithoutCursor(state, row, from, { group, toExclusive });
   const head = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(row));
-  const start = Math.max(from, head + 1, state.handouts.fresh(cursorRow, head));
-  return length - countSkipped(state, { group, row }, start, toExclusive);
+  const start = Math.max(from, head, state.handouts.fresh(cursorRow, head));
+  return length - countSkipped(state, { group, row }, head, [start, toExclusive]);
 }
 
 /**

@@ -2,6 +2,7 @@
 // It is a radix tree of sums: the row (queue, partition, group, level, index) covers FANOUT^level offsets.
 
 import { Slab, putUtf8, utf8Size } from '@queen-ts/base';
+import { equalBytes } from '../../tables/bytes.ts';
 import { putUint, uintAt } from '../../tables/key-numbers.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { addTo } from '../../tables/sums.ts';
@@ -69,6 +70,20 @@ export class CancelledCounts {
         sum += this.#sum(keyOf(at, owner, level, Math.max(split, parentHigh * FANOUT) - 1), high);
       }
       [low, high] = [parentLow, parentHigh];
+    }
+    return sum;
+  }
+
+  /** The jobs from `offset` on in the runs that start before it, at `from` or later. */
+  countReaching(at: PartitionId, group: string, from: number, offset: number): number {
+    let sum = 0;
+    for (const owner of ['', group]) {
+      const last = keyOf(at, owner, 0, offset);
+      const row = this.#table.floor(last);
+      const size = last.length - INDEX_SIZE;
+      if (row?.key.length !== last.length || !equalBytes(row.key, 0, last, 0, size)) continue;
+      const start = uintAt(row.key, size, INDEX_SIZE) - 1;
+      if (start >= from) sum += Math.max(0, start + uintAt(row.value, 0, NUMBER_SIZE) - offset);
     }
     return sum;
   }

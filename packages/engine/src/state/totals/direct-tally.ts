@@ -36,7 +36,8 @@ export function tallyAppend(
 ): boolean {
   const { partitions } = state;
   const { groups } = queue;
-  if (groups.length > GROUPS_MAX || hasCancelledIn(state, row)) return false;
+  if (groups.length > GROUPS_MAX || hasCancelledIn(state, row) || hasReservedIn(state, row))
+    return false;
   const ordinal = partitions.ordinal.get(row);
   for (const { tally } of groups)
     if (tally.unread?.counts !== undefined && !tally.cursors.has(ordinal)) return false;

@@ -32,6 +32,9 @@ export interface CountedState {
   queueOf(partitionRow: number): QueueState | undefined;
 }
 
+/** Bounds the work of one count. Beyond it, cancelled jobs and copies are taken to be the same messages. */
+const SPLITS_MAX = 64;
+
 /** Bits for the kinds of changes to a partition, other than appends. */
 export const CHANGE = {
   /** A cursor stayed or moved forward. */
@@ -53,7 +56,7 @@ export interface Changes {
 
 /**
  * Retained messages of a partition that a cursor has not settled; for cursor row 0, see {@link countWithoutCursor}.
- * Cancelled jobs and copies for other groups do not count, except for the head and hand-outs. The leader settles a
+ * Copies for other groups do not count. Nor do cancelled jobs, except for the head and hand-outs: the leader settles a
  * cancelled job there as soon as no worker holds it.
  */
 export function countPending(state: CountedState, row: number, cursorRow: number): number {
@@ -67,21 +70,26 @@ export function countPending(state: CountedState, row: number, cursorRow: number
   if (state.cancelled.isEmpty && state.reserved.isEmpty) return unsettled;
   if (cursorRow === 0) return countWithoutCursor(state, row, from);
   const group = state.groups.get(cursors.index.groupOf(cursorRow))!;
-  return unsettled - countSkipped(state, { group, row }, Math.max(fresh, from + 1), tail);
+  return unsettled - countSkipped(state, { group, row }, from, [fresh, tail]);
 }
 
 /**
- * The messages of a range that a group without a cursor would get, whichever group it is. Behind the head, that leaves
- * out the copies for the named groups that have one.
+ * The messages of a range that a group without a cursor would get. Behind the head, that leaves out the copies for
+ * other groups. Without `group` it is whichever group, so only the copies for named groups with a cursor are left out.
  */
 export function countWithoutCursor(
   state: CountedState,
   row: number,
   from: number,
-  toExclusive = state.partitions.tail.get(row),
+  {
+    group,
+    toExclusive = state.partitions.tail.get(row),
+  }: { readonly group?: GroupState | undefined; readonly toExclusive?: number } = {},
 ): number {
   let count = Math.max(0, toExclusive - from);
   if (!hasReservedIn(state, row)) return count;
+  if (group !== undefined)
+    return count - countForeign(state, { group, row }, from + 1, toExclusive);
   const partition = state.partitions.number.get(row);
   for (const { name, number } of state.queueOf(row)?.groups ?? []) {
     if (name !== QUEUE_MODE_GROUP && state.cursors.find(row, number) !== 0)
@@ -90,19 +98,57 @@ export function countWithoutCursor(
   return count;
 }
 
-/** The messages of a range that a group will not get. A copy for another group may also be a cancelled job. */
+/** The messages of a range that a group will not get. A cancelled job at `head` is not among them. */
 export function countSkipped(
   state: CountedState,
   at: GroupAt,
+  head: number,
+  [from, toExclusive]: readonly [number, number],
+): number {
+  const start = Math.max(from, head + 1);
+  const cancelled = countCancelled(state, at, start, toExclusive);
+  if (!hasReservedIn(state, at.row)) return cancelled;
+  const foreign = countForeign(state, at, from, toExclusive);
+  if (cancelled === 0 || foreign === 0) return cancelled + foreign;
+  const both = countCancelledCopies(state, at, start, toExclusive);
+  return Math.min(toExclusive - from, cancelled + foreign - both);
+}
+
+/** The copies for other groups in a range. */
+function countForeign(
+  { partitions, reserved }: CountedState,
+  { group, row }: GroupAt,
   from: number,
   toExclusive: number,
 ): number {
-  const cancelled = countCancelled(state, at, from, toExclusive);
-  if (!hasReservedIn(state, at.row)) return cancelled;
-  const partition = state.partitions.number.get(at.row);
-  const all = state.reserved.countIn(partition, ANY_GROUP, from, toExclusive);
-  const own = state.reserved.countIn(partition, at.group.number, from, toExclusive);
-  return Math.max(cancelled, all - own);
+  const partition = partitions.number.get(row);
+  const all = reserved.countIn(partition, ANY_GROUP, from, toExclusive);
+  return all - reserved.countIn(partition, group.number, from, toExclusive);
+}
+
+/** The copies for other groups that are cancelled jobs too. It halves the range until a part has only one kind. */
+function countCancelledCopies(
+  state: CountedState,
+  at: GroupAt,
+  start: number,
+  end: number,
+): number {
+  const [id, { name }] = [idOf(state, at.row), at.group];
+  let splitsLeft = SPLITS_MAX;
+  const count = (from: number, to: number): number => {
+    const foreign = countForeign(state, at, from, to);
+    if (foreign === 0) return 0;
+    const cancelled =
+      state.cancelled.countIn(id, name, from, to) +
+      state.cancelled.countReaching(id, name, start, from) -
+      state.cancelled.countReaching(id, name, start, to);
+    if (cancelled === 0 || Math.max(foreign, cancelled) >= to - from || splitsLeft === 0)
+      return Math.min(foreign, cancelled);
+    splitsLeft -= 1;
+    const middle = Math.floor((from + to) / 2);
+    return count(from, middle) + count(middle, to);
+  };
+  return count(start, end);
 }
 
 /** Whether a partition has a copy that only one group gets. */
@@ -155,7 +201,16 @@ export function tallyPartition(
   const tally = (queue.tally ??= new QueueTally());
   const sign = changes === undefined ? -1 : 1;
   const retained = partitions.tail.get(row) - partitions.logStart.get(row);
-  const unread = countWithoutCursor(state, row, partitions.logStart.get(row));
+  const logStart = partitions.logStart.get(row);
+  const unread = countWithoutCursor(state, row, logStart);
+  const reserved = hasReservedIn(state, row)
+    ? state.reserved.countIn(
+        partitions.number.get(row),
+        ANY_GROUP,
+        logStart + 1,
+        logStart + retained,
+      )
+    : 0;
   const ordinal = partitions.ordinal.get(row);
   let slowestNamed = 0;
   let queueMode = 0;
@@ -175,26 +230,34 @@ export function tallyPartition(
       if (cursorRow === 0) own.cursors.delete(ordinal);
       else own.cursors.add(ordinal, isCursorTimed);
     }
-    if (cursorRow === 0) continue;
+    if (cursorRow === 0) {
+      if (reserved > 0)
+        own.settled +=
+          sign * (retained - reserved - countWithoutCursor(state, row, logStart, { group }));
+      continue;
+    }
     const next = cursors.next.get(cursorRow);
-    const pending = countPending(state, row, cursorRow);
-    addToGroup(own, sign, unread, pending, next);
+    const ownPending = countPending(state, row, cursorRow);
+    addToGroup(own, sign, retained - reserved, ownPending, next);
     if (group.name === QUEUE_MODE_GROUP) {
       queueMode = cursorRow;
       continue;
     }
     namedCount += 1;
-    namedPendingMax = Math.max(namedPendingMax, pending);
+    namedPendingMax = Math.max(namedPendingMax, ownPending);
     if (slowestNamed === 0 || next < cursors.next.get(slowestNamed)) slowestNamed = cursorRow;
   }
   const slowest = slowestNamed === 0 ? queueMode : slowestNamed;
-  tally.pending += sign * Math.max(countPending(state, row, slowest), namedPendingMax);
+  const pending = Math.max(countPending(state, row, slowest), namedPendingMax);
+  tally.pending += sign * pending;
   const most = Math.max(unread, namedPendingMax);
-  tally.reserved += sign * (retained - unread);
+  tally.reserved += sign * reserved;
   tally.reservedAndSettled += sign * (retained - most);
   if (namedCount > 0) addSettledByAll(tally, sign, most, namedPendingMax, namedCount);
   if (changes === undefined) return;
-  indexCursor(state, slowest, tally.lagging, row, changes);
+  const slowestNext = slowest === 0 ? 0 : cursors.next.get(slowest);
+  if (pending === 0) tally.lagging.remove(ordinal);
+  else indexPending(state, slowestNext, tally.lagging, row, changes);
   indexRetained(state, tally.retaining, row, changes);
   tally.noteAppendTime(ordinal, partitions.lastAppendUs.get(row));
   tally.setTimed(ordinal, isAnyTimed);

@@ -23,7 +23,7 @@ export class QueueTally {
    * settled.
    */
   settledByAll: number[] | undefined = undefined;
-  /** The retained copies that a group without a cursor would not get. The sums of settled messages leave them out. */
+  /** The retained copies for one group, behind the heads. A group's `settled` leaves them out, and is less by its own. */
   reserved = 0;
   /** The part of them by which the slowest group of a partition is better off, if some group has no cursor there. */
   reservedAndSettled = 0;

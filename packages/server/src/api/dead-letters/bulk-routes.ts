@@ -86,7 +86,7 @@ const ROUTES: readonly RouteRecord[] = [
       schema: RedriveBody,
       isRequired: true,
       examples: {
-        'to the failed group': { queue: 'orders', error: 'timeout', onlyFailedGroup: true },
+        'to the failed group': { queue: 'orders', error: 'timeout' },
         'to another queue': { queue: 'orders', destination: { queue: 'orders-retry' } },
       },
     },

@@ -116,7 +116,7 @@ function replayOf(
   const queue = request.destination?.queue ?? undefined;
   const partition = request.destination?.partition ?? undefined;
   refuseLongNames({ queue: queue ?? request.queue, partition });
-  const onlyFailedGroup = request.onlyFailedGroup === true;
+  const onlyFailedGroup = request.onlyFailedGroup ?? undefined;
   return { kind: 'replayDeadLetter', queue, partition, onlyFailedGroup };
 }
 

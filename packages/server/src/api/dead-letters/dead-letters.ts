@@ -187,7 +187,7 @@ async function submitEdited(
 interface Destination {
   readonly queue: string | undefined;
   readonly partition: string | undefined;
-  readonly onlyFailedGroup?: true;
+  readonly onlyFailedGroup: boolean | undefined;
 }
 
 /** The destination of a replay, or what is wrong with the body. */
@@ -195,7 +195,7 @@ function readDestination(body: Uint8Array): Destination | { readonly error: stri
   try {
     const read = readOptionalBody(ReplayBody, body);
     const place = { queue: read?.queue ?? undefined, partition: read?.partition ?? undefined };
-    return read?.onlyFailedGroup === true ? { ...place, onlyFailedGroup: true } : place;
+    return { ...place, onlyFailedGroup: read?.onlyFailedGroup ?? undefined };
   } catch (error) {
     // This route reports a bad body in its own format instead of the error envelope.
     if (!(error instanceof BrokerError)) throw error;

@@ -30,7 +30,7 @@ export const OnlyFailedGroup = z
   .boolean()
   .nullish()
   .describe(
-    'Deliver the copy to the group that failed, and to no other. Needs the original queue.',
+    'Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the default there.',
   );
 
 /** The replay of one dead letter. */
