@@ -79,9 +79,7 @@ describe('the answer of an ack', () => {
     const batch = await claim(await filledQueue(1), { consumerGroup: 'g' });
     const body = { consumerGroup: 'g', acks: [item(batch, 0)] };
     const response = await broker.client.post('/api/v1/ack/batch', body);
-    const [verdict] = expectJson<AckVerdict[]>(response, 200);
-    expect(verdict).toMatchObject({ index: 0, transactionId: '', success: false });
-    expect(verdict?.error).toMatch(/partitionId is missing .*\{"acknowledgments":\[…\]\}/);
+    expect(expectJson<{ error: string }>(response, 400).error).toContain('"acknowledgments"');
   });
 
   it('says that a transactionId is missing', async () => {

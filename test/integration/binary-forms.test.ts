@@ -142,8 +142,10 @@ it('warns of what it warns of in JSON, and refuses it in strict mode', async () 
   const body = pushBody(4, [{ queue: 'odd ', partition: '..', messages: [message(1)] }]);
   expect(await send('/push', body)).toMatchObject({ status: 201, warning: json.warning });
   expect((await send('/push', body, strict)).status).toBe(400);
-  const misspelt = transactionBody({ head: { requiredLease: [] } }, to('odd', message(1)));
-  expect((await send('/transaction', misspelt)).warning).toContain('did you mean "requiredLeases"');
+  const misspelt = transactionBody({ head: { requiredLease: ['x'] } }, to('odd', message(1)));
+  expect((await send('/transaction', misspelt)).json.error).toContain(
+    'did you mean "requiredLeases"',
+  );
   expect((await send('/pop/queue/none?frames=maybe')).warning).toContain('frames is ignored');
   const ack = await send('/ack', { acknowledgments: [], answer: 'count' });
   expect(ack).toMatchObject({ json: [], warning: expect.stringContaining('answer is ignored') });

@@ -83,15 +83,30 @@ test('old zone data is found also when all members have the same', async () => {
   expect(troubles(await json('doctor', hostWith({}, { members })))).toContain('timezones warn');
 });
 
-test('an ambiguous cron expression gets one warning, and is found until it is changed', async () => {
+test('an ambiguous cron expression is refused, and a stored one is found', async () => {
   const { run, json, hostWith } = await start();
   const put = (cron) => run([...'schedule put s q -d 1 --cron'.split(' '), cron]);
   expect((await put('0 12 * * ? *')).error).toContain('"0 12 * * *"');
-  const { code, error } = await put('0 0 */2 * MON');
-  expect([code, error.match(/either day field/g)?.length]).toEqual([0, 1]);
-  expect(troubles(await json('doctor', hostWith({})))).toEqual(['schedules warn']);
+  expect((await put('0 0 */2 * MON')).error).toContain('either day field');
   await put('0 0 * * MON');
-  expect(troubles(await json('doctor', hostWith({})))).toEqual([]);
+  const host = hostWith({});
+  expect(troubles(await json('doctor', host))).toEqual([]);
+  const stored = { schedules: [{ name: 's', warning: 'either day field' }], nextAfter: null };
+  const fetch = (url, init) =>
+    url.includes('/schedules') ? Response.json(stored) : host.fetch(url, init);
+  expect(troubles(await json('doctor', { fetch }))).toEqual(['schedules warn']);
+});
+
+test('a compacted topic whose retention.ms has set its retention is found', async () => {
+  const { run, json, queen, hostWith } = await start();
+  await run(
+    'queue configure t kafkaPartitions=1 kafkaCleanup=true retentionEnabled=true retentionSeconds=1',
+  );
+  await queen.admin.setKafkaConfigs('t', { 'cleanup.policy': 'compact', 'retention.ms': '1000' });
+  const found = async () => JSON.stringify(await json('doctor', hostWith({})));
+  expect(await found()).toContain('t retentionSeconds=0');
+  await run('queue configure t retentionSeconds=0');
+  expect(await found()).not.toContain('only compacted');
 });
 
 test('without a leader, status and doctor still report, and exit with 2', async () => {

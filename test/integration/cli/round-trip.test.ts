@@ -323,7 +323,9 @@ test.each([
 test('apply remarks on a retention.ms that the options contradict', async () => {
   const { run } = await startCli();
   expect((await run('apply -f -', { input: TOPIC })).error).toBe('');
-  const { error } = await run('apply -f -', { input: TOPIC.replace('1000', '5000') });
+  const longer = TOPIC.replace('1000', '5000');
+  expect((await run('apply -f -', { input: longer })).error).toBe('');
+  const { error } = await run('apply -f -', { input: longer.replace('compact', 'delete') });
   expect(error).toContain('retentionSeconds=5');
 });
 

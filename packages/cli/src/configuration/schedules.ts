@@ -75,7 +75,7 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
       headers,
       payload,
     } = await queen.schedules.get(name);
-    return normalized(name, {
+    return normalized({
       queue,
       partition,
       cron,
@@ -98,7 +98,10 @@ export async function planSchedule(queen: Queen, manifest: ScheduleManifest): Pr
   const { kind: _kind, name, ...wanted } = manifest;
   const before = await fetchSchedule(queen, name);
   // A schedule keeps its partition unless the file names one.
-  const after = normalized(name, { partition: before?.partition ?? name, ...wanted });
+  const after = normalized({
+    ...(before?.partition && { partition: before.partition }),
+    ...wanted,
+  });
   // A payload may be large or secret.
   const changes = changesOf(before ?? {}, after).map((it) =>
     it.startsWith('payload:') ? 'payload' : it,
@@ -122,11 +125,10 @@ export async function planSchedule(queen: Queen, manifest: ScheduleManifest): Pr
 }
 
 /** Leaves out the defaults, and spells equal values in one way. */
-function normalized(schedule: string, definition: Definition): Definition {
-  const { partition, cron, headers, payload } = definition;
+function normalized(definition: Definition): Definition {
+  const { cron, headers, payload } = definition;
   const fields = present({
     ...definition,
-    partition: partition === schedule ? undefined : partition,
     cron: cron?.trim().replaceAll(/\s+/g, ' '),
     headers: present(headers ?? {}),
     payload: compact(payload).replace(STRING, (it) => JSON.stringify(JSON.parse(it))),
