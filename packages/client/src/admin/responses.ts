@@ -342,7 +342,7 @@ export type QueueRoute = {
   lagSeconds: number;
   /** Why it cannot go on. */
   stalled: string | null;
-  /** Matches without a usable `partitionBy` value. */
+  /** Matches that releases up to 0.6.0 left out, because they had no usable `partitionBy` value. */
   unrouted: number;
   /** Messages that were removed before it had read them. */
   expired: number;
@@ -357,7 +357,7 @@ export type QueueRoute = {
     lagSeconds: number;
     /** Why it cannot go on. */
     stalled: string | null;
-    /** Matches without a usable `partitionBy` value. */
+    /** Matches that releases up to 0.6.0 left out, because they had no usable `partitionBy` value. */
     unrouted: number;
     /** Messages that were removed before it had read them. */
     expired: number;
