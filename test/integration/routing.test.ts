@@ -466,7 +466,7 @@ describe('a filtered group', () => {
       }
       await queen.admin.erasePartition('orders', 'c0');
       expect(totals(await letters())).toEqual([103, 101]);
-      await send('POST', `/dlq/${before[0].id}/replay`, {});
+      await send('POST', `/dlq/${before[0].id}/replay`, { onlyFailedGroup: false });
       expect(totals(await take(plain()))).toEqual([101, 103, 103]);
       await queen.queue('orders').config({ dlqRetentionSeconds: 5 }).create();
       await broker.clock.advance(20_000);

@@ -197,10 +197,15 @@ const replaying: readonly Rule[] = [
     expect(await scene.letters()).toHaveLength(1);
     expect(payloads(await scene.claim())).toEqual([5]);
   }),
-  rule('§8.2 every group sees the copy', async (scene) => {
+  rule('§8.2 a group that has not failed the message does not see the copy', async (scene) => {
+    const id = await filedId(scene);
+    await scene.post(`/dlq/${id}/replay`, {});
+    expect(payloads(await scene.claim({ consumerGroup: scene.group, batch: 9 }))).toEqual([0]);
+  }),
+  rule('§8.2 with onlyFailedGroup false, every group sees the copy', async (scene) => {
     const id = await filedId(scene);
     await scene.claim({ consumerGroup: scene.group, autoAck: true });
-    await scene.post(`/dlq/${id}/replay`, {});
+    await scene.post(`/dlq/${id}/replay`, { onlyFailedGroup: false });
     expect(payloads(await scene.claim({ consumerGroup: scene.group }))).toEqual([0]);
   }),
   rule('§8.2 the copy has its payload byte by byte', async (scene) => {

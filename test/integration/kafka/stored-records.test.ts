@@ -55,9 +55,9 @@ test('every writer adds to the lane, except for duplicates and copies for one gr
   await post('/streams/v1/cycle', { query_id, partition_id: 1, push_items });
 
   await fail(queue, 'push');
-  await client.deadLetters.redrive({ queue });
+  await client.deadLetters.redrive({ queue }, { onlyFailedGroup: false });
   await fail(queue, 'txn');
-  const reserved = await client.deadLetters.redrive({ queue }, { onlyFailedGroup: true });
+  const reserved = await client.deadLetters.redrive({ queue });
   expect(reserved.moved).toBe(1);
   await http.push([{ ...item('moved'), queue: 'other' }]);
   await fail('other', 'moved');

@@ -305,7 +305,9 @@ describe('encryption', () => {
     await ask('POST', '/schedules/a@b/run');
     const [message] = (await ask('GET', '/pop/queue/q?consumerGroup=g&batch=1')).messages;
     await ask('POST', '/ack', { ...message, consumerGroup: 'g', status: 'dlq' });
-    await ask('POST', `/dlq/${(await ask('GET', '/dlq')).messages[0].id}/replay`);
+    await ask('POST', `/dlq/${(await ask('GET', '/dlq')).messages[0].id}/replay`, {
+      onlyFailedGroup: false,
+    });
     expect((await take('q', caller)).map(({ data }) => data)).toEqual(Array(4).fill('secret'));
     expect(await ask('GET', '/schedules/a@b')).toMatchObject({
       encrypted: true,

@@ -264,8 +264,8 @@ describe('a dead letter of a queue that encrypts', () => {
   });
 
   test.each([
-    ['where it came from', {}, 'q'],
-    ['another partition', { partition: 'p' }, 'q'],
+    ['where it came from', { onlyFailedGroup: false }, 'q'],
+    ['another partition', { partition: 'p', onlyFailedGroup: false }, 'q'],
     ['another queue that encrypts', { queue: 'r' }, 'r'],
     ['a queue that does not encrypt', { queue: 'open' }, 'open'],
   ])('is replayed to %s and stays encrypted', async (_, body, queue) => {
