@@ -71,11 +71,12 @@ const transport: readonly Rule[] = [
   }),
   rule('§0.1 unknown query parameters are ignored', async (scene) => {
     await scene.fill(1);
-    expect((await scene.claim({ colour: 'red', BATCH: 'x' })).messages).toHaveLength(1);
+    expect((await scene.claim({ colour: 'red' })).messages).toHaveLength(1);
   }),
-  rule('§0.1 query parameters are camelCase: snake_case ones are unknown', async (scene) => {
+  rule('§0.1 query parameters are camelCase: a near miss is a 400', async (scene) => {
     await scene.fill(1);
-    expect((await scene.claim({ consumer_group: 'x' })).consumerGroup).toBe('__QUEUE_MODE__');
+    for (const query of ['consumer_group=x', 'BATCH=1'])
+      expect((await scene.send('GET', `/pop/queue/${scene.queue}?${query}`)).status).toBe(400);
   }),
   ...BAD_QUERIES.map((query) =>
     rule(`§0.1 a query parameter that does not deserialize is a 400: ${query}`, async (scene) => {

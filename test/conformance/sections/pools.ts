@@ -126,14 +126,10 @@ export const POOLS: Section = {
       for (const name of ['inline', 'timer', 'held', 'job', 'delayed', 'pushed', 'plain'])
         expect(await nextPartition(scene)).toBe(name);
     }),
-    rule('§30 any other `priority` is ignored with a warning', async (scene) => {
+    rule('§30 any other `priority` is refused', async (scene) => {
       for (const priority of ['high', 10, {}]) {
         const items = [{ queue: scene.queue, payload: 1, priority }];
-        const { status, headers } = await scene.send('POST', '/push', { items });
-        expect([status, headers['queen-warning']]).toEqual([
-          201,
-          expect.stringContaining('from 0 to 9'),
-        ]);
+        expect((await scene.post('/push', { items }, 400))['error']).toContain('from 0 to 9');
       }
     }),
   ],

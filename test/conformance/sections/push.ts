@@ -108,8 +108,8 @@ const items: readonly Rule[] = [
   }),
   rule('§1 snake_case spellings of fields are not accepted', async (scene) => {
     const item = { queue: scene.queue, payload: 1, transaction_id: 'mine' };
-    const [verdict] = await scene.post<Verdict[]>('/push', { items: [item] }, 201);
-    expect(verdict?.transaction_id).not.toBe('mine');
+    const refusal = await scene.post('/push', { items: [item] }, 400);
+    expect(refusal['error']).toContain('"transactionId"');
   }),
   ...[null, false, 0, '', {}, []].map((payload) =>
     rule(`§1 the payload may be ${JSON.stringify(payload)}`, async (scene) => {

@@ -89,6 +89,6 @@ export class ScheduleWorkload implements Workload {
 /** With `all`, an outage of more than a minute on a slow machine loses no occurrence either. */
 function put(client: MemberClient, position: number): ReturnType<MemberClient['ask']> {
   const { name, timing } = SCHEDULES[position]!;
-  const body = { queue: QUEUE, payload: name, missed: 'all', ...timing };
+  const body = { queue: QUEUE, partition: PARTITION, payload: name, missed: 'all', ...timing };
   return client.ask('PUT', `/api/v1/schedules/${name}`, { body });
 }

@@ -213,7 +213,13 @@ async function shortMemory(place: Place): Promise<void> {
   await place.client.configure(queue, { ...options, dedupWindowSeconds: HOUR_SECONDS });
   await queen.queue(queue).partition('ids').send(0, { transactionId: 'once' });
   const name = `${place.namespace}-job`;
-  await queen.schedules.put(name, { queue, cron: '0 0 29 2 *', payload: 'scheduled', job: true });
+  await queen.schedules.put(name, {
+    queue,
+    partition: 'Default',
+    cron: '0 0 29 2 *',
+    payload: 'scheduled',
+    job: true,
+  });
   await queen.schedules.pause(name);
   const jobs = queen.queue(queue).group(GROUP).partition('Default');
   for (const n of [1, 2]) await jobs.submit(n);
