@@ -114,6 +114,13 @@ export function countSkipped(
   return Math.min(toExclusive - from, cancelled + foreign - both);
 }
 
+/** The copies for any one group from an offset on. */
+function countCopies(state: CountedState, row: number, from: number): number {
+  if (!hasReservedIn(state, row)) return 0;
+  const { number, tail } = state.partitions;
+  return state.reserved.countIn(number.get(row), ANY_GROUP, from, tail.get(row));
+}
+
 /** The copies for other groups in a range. */
 function countForeign(
   { partitions, reserved }: CountedState,
@@ -203,14 +210,7 @@ export function tallyPartition(
   const retained = partitions.tail.get(row) - partitions.logStart.get(row);
   const logStart = partitions.logStart.get(row);
   const unread = countWithoutCursor(state, row, logStart);
-  const reserved = hasReservedIn(state, row)
-    ? state.reserved.countIn(
-        partitions.number.get(row),
-        ANY_GROUP,
-        logStart + 1,
-        logStart + retained,
-      )
-    : 0;
+  const reserved = countCopies(state, row, logStart + 1);
   const ordinal = partitions.ordinal.get(row);
   let slowestNamed = 0;
   let queueMode = 0;

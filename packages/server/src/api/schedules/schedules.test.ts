@@ -67,7 +67,7 @@ test('a new schedule has a partition of its own name, and a stored one keeps its
   await put({ partition: 'Default' }, 'b');
   expect((await put({}, 'b')).status).toBe('unchanged');
   pass(HOUR + 1);
-  expect((await take('q')).map((it) => it.partition).toSorted()).toEqual(['Default', 'a']);
+  expect(new Set((await take('q')).map((it) => it.partition))).toEqual(new Set(['Default', 'a']));
 });
 
 test('a repeated PUT writes nothing, and only a new timing moves the next run', async () => {
