@@ -1,11 +1,11 @@
 // Durable file operations that Node.js does not have in one call.
 
 import { close, fdatasync, fsync } from 'node:fs';
-import { mkdir, open, rename, type FileHandle } from 'node:fs/promises';
+import { chmod, mkdir, open, rename, stat, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 
-import { hasSystemCode } from './errors.ts';
+import { describeError, hasSystemCode, StorageError } from './errors.ts';
 
 /**
  * Closes a file that may have been deleted. The last close frees its blocks, which would block the thread. Errors are
@@ -59,25 +59,44 @@ export async function writeFileAtomically(path: string, text: string): Promise<v
 /**
  * Creates the directory at `path` and any missing parents. Node's recursive `mkdir` is not used,
  * because it never returns on a file system that refuses new directories, such as `/proc`.
+ * @param mode of the directory itself; parents get the default
  */
-export async function makeDirectory(path: string): Promise<void> {
+export async function makeDirectory(path: string, mode?: number): Promise<void> {
   try {
-    await mkdir(path);
+    await mkdir(path, mode);
   } catch (error) {
     // If the existing path is not a directory, its first use reports that.
     if (hasSystemCode(error, 'EEXIST')) return;
     const parent = dirname(path);
     if (!hasSystemCode(error, 'ENOENT') || parent === path) throw error;
     await makeDirectory(parent);
-    await makeLeaf(path);
+    await makeLeaf(path, mode);
   }
 }
 
 /** Creates one directory. It may exist already, because another process may be creating it too. */
-async function makeLeaf(path: string): Promise<void> {
+async function makeLeaf(path: string, mode?: number): Promise<void> {
   try {
-    await mkdir(path);
+    await mkdir(path, mode);
   } catch (error) {
     if (!hasSystemCode(error, 'EEXIST')) throw error;
+  }
+}
+
+/** The mode of a new data directory. */
+export const OWNER_ONLY = 0o700;
+
+/** Takes all rights on a directory from users outside its owner and group. Throws STORAGE_FAILED if it may not. */
+export async function closeToOthers(path: string): Promise<void> {
+  const { mode } = await stat(path);
+  // Windows reports these bits for every directory, and keeps the rights elsewhere.
+  if ((mode & 0o007) === 0 || process.platform === 'win32') return;
+  try {
+    await chmod(path, mode & 0o7770);
+  } catch (error) {
+    const message =
+      `${path}: every user of this machine has access to it, and this user cannot change that (${describeError(error)}): ` +
+      'make this user its owner with `chown`, or use a new directory inside it if it is empty';
+    throw new StorageError({ code: 'STORAGE_FAILED', message, cause: error });
   }
 }

@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { DATA_NAMES } from '../directory/data-directory.ts';
 import { DirectoryLock, LOCK_DIRECTORY } from '../directory/directory-lock.ts';
 import { hasSystemCode, StorageError } from '../errors.ts';
-import { makeDirectory, syncDirectory } from '../files.ts';
+import { closeToOthers, makeDirectory, OWNER_ONLY, syncDirectory } from '../files.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
 import { RESTORING_DIRECTORY } from '../directory/unfinished.ts';
 
@@ -37,7 +37,8 @@ export class RestoreTarget {
     const path = resolve(directory);
     // Check before locking, because taking the lock creates files in the directory.
     const existed = await checkEmpty(path);
-    await makeDirectory(path);
+    await makeDirectory(path, OWNER_ONLY);
+    await closeToOthers(path);
     const target = new RestoreTarget(path, await DirectoryLock.acquire(path), existed);
     try {
       await checkEmpty(path);

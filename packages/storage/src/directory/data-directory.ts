@@ -41,7 +41,13 @@ import {
 } from '../log/durable-bound.ts';
 import { corruption, describeError, hasSystemCode, StorageError } from '../errors.ts';
 import { FailureLatch } from '../failure-latch.ts';
-import { makeDirectory, syncDirectory, writeFileAtomically } from '../files.ts';
+import {
+  closeToOthers,
+  makeDirectory,
+  OWNER_ONLY,
+  syncDirectory,
+  writeFileAtomically,
+} from '../files.ts';
 import { createHardStateFile, HardStateFile, VOTE_FILE } from './hard-state.ts';
 import {
   IDENTITY_FILE,
@@ -329,9 +335,10 @@ export class DataDirectory {
 
 async function openOrCreate(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { path, nodeId } = options;
-  await makeDirectory(path);
+  await makeDirectory(path, OWNER_ONLY);
   // Inspect before locking, so that no lock file is created in a directory that is not ours.
   await inspect(options);
+  await closeToOthers(path);
   const lock = await DirectoryLock.acquire(path);
   try {
     // Inspect again under the lock, because another process may have created the directory
