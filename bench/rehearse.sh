@@ -38,7 +38,7 @@ for id in 1 2 3; do
   # shellcheck disable=SC2086
   ip netns exec "$prefix-$id" env -i QUEEN_HTTP_WORKERS=8 QUEEN_RAFT_REPLICATOR=raft QUEEN_RAFT_NODE_ID=$id \
     QUEEN_RAFT_PEERS=$peers QUEEN_RAFT_LISTEN=10.2.0.$id:7400 QUEEN_RAFT_DIR="$data/$id" QUEEN_RAFT_TOKEN="$prefix-rehearsal-token" \
-    QUEEN_STOP_ON_INTERNAL_ERROR=true LOG_LEVEL=error "$node" $flags packages/server/dist/main.js >&2 &
+    QUEEN_BIND_ADDR=0.0.0.0 QUEEN_ALLOW_ANONYMOUS=true QUEEN_STOP_ON_INTERNAL_ERROR=true LOG_LEVEL=error "$node" $flags packages/server/dist/main.js >&2 &
   pids+=($!)
 done
 

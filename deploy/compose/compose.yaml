@@ -19,7 +19,9 @@ x-node:
   # A node needs at most 25 s: it hands over what it has in memory and its leadership, and answers what waits.
   stop_grace_period: 30s
 
-x-environment: &environment
+x-environment:
+  &environment # The ports below are published on loopback only. Add jwt.yaml before you publish them elsewhere.
+  QUEEN_ALLOW_ANONYMOUS: 'true'
   QUEEN_RAFT_REPLICATOR: raft
   QUEEN_RAFT_PEERS: 1=queen-1:7400/queen-1:6632,2=queen-2:7400/queen-2:6632,3=queen-3:7400/queen-3:6632
   QUEEN_RAFT_LISTEN: 0.0.0.0:7400

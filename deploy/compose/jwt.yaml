@@ -3,6 +3,7 @@
 
 x-node: &node
   environment:
+    QUEEN_ALLOW_ANONYMOUS: 'false'
     JWT_ENABLED: 'true'
     JWT_SECRET_FILE: /run/secrets/jwt-secret
   secrets: [jwt-secret]

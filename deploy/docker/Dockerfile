@@ -24,7 +24,9 @@ COPY . .
 RUN npm pack --loglevel=warn && mkdir /app && tar -xzf queen-ts-*.tgz -C /app --strip-components=1
 
 FROM node:26-slim
+# A published port does not lead to the container's loopback. So a node needs JWT, or QUEEN_ALLOW_ANONYMOUS=true.
 ENV NODE_ENV=production \
+    QUEEN_BIND_ADDR=0.0.0.0 \
     QUEEN_RAFT_DIR=/data/node \
     QUEEN_LOG_JSON=true
 COPY --from=dependencies /app/node_modules /app/node_modules

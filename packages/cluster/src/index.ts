@@ -66,7 +66,7 @@ export type { Consumers } from './telemetry/consumers.ts';
 export type { MemberReports } from './telemetry/member-reports.ts';
 export type { Stall } from './telemetry/stalls.ts';
 export { Telemetry } from './telemetry/telemetry.ts';
-export { parseAddress, peerSecurityProblem } from './transport/addresses.ts';
+export { parseAddress, isLoopbackHost, peerSecurityProblem } from './transport/addresses.ts';
 export type { HostPort, PeerAddress } from './transport/addresses.ts';
 export {
   CALL,

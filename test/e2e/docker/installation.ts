@@ -20,7 +20,9 @@ export async function image(project: Project): Promise<string> {
   const unwanted = 'ls -d packages node_modules/node node_modules/typescript 2>/dev/null || true';
   assert.equal(await inImage('sh', '-c', `cd /app; ${unwanted}`), '');
 
-  const id = await docker('run', '-d', '--read-only', '--health-interval=1s', IMAGE);
+  await assert.rejects(inImage(), /QUEEN_ALLOW_ANONYMOUS=true/);
+  const open = '--env=QUEEN_ALLOW_ANONYMOUS=true';
+  const id = await docker('run', '-d', '--read-only', '--health-interval=1s', open, IMAGE);
   try {
     const health = () => docker('inspect', '-f', '{{.State.Health.Status}}', id);
     await project.until('a healthy node', async () => (await health()) === 'healthy');

@@ -39,6 +39,7 @@ function variablesRead(root: string): string[] {
     readConfig: (environment: object) => unknown;
   };
   const member = {
+    QUEEN_BIND_ADDR: '127.0.0.1',
     QUEEN_RAFT_REPLICATOR: 'raft',
     QUEEN_RAFT_PEERS: '1=127.0.0.1:7001/127.0.0.1:6632',
     QUEEN_RAFT_TOKEN: 'shared',

@@ -7,7 +7,8 @@ import type { CliContext } from '../host.ts';
 
 const HELP = `
 Everything else is set by environment variables, among them:
-  QUEEN_BIND_ADDR   address to listen on (default: 0.0.0.0)
+  QUEEN_BIND_ADDR   address to listen on (default: 127.0.0.1); beyond loopback it needs
+                    JWT_ENABLED=true or QUEEN_ALLOW_ANONYMOUS=true
   QUEEN_RAFT_PEERS  members of the cluster, with QUEEN_RAFT_REPLICATOR=raft
   LOG_LEVEL         trace, debug, info, warn, error, fatal or silent
 SIGTERM or Ctrl-C shuts the node down gracefully.`;

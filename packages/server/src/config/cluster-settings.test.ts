@@ -7,7 +7,12 @@ import type { Environment } from './environment.ts';
 
 const PEERS = '1=queen-0:7400/queen-0:6632,2=queen-1:7400/queen-1:6632,3=queen-2:7400/queen-2:6632';
 const LOCAL_PEERS = '1=127.0.0.1:7400/127.0.0.1:6632,2=localhost:7401/localhost:6633';
-const MEMBER = { QUEEN_RAFT_REPLICATOR: 'raft', QUEEN_RAFT_PEERS: PEERS, QUEEN_RAFT_TOKEN: 'x' };
+const MEMBER = {
+  QUEEN_BIND_ADDR: '127.0.0.1',
+  QUEEN_RAFT_REPLICATOR: 'raft',
+  QUEEN_RAFT_PEERS: PEERS,
+  QUEEN_RAFT_TOKEN: 'x',
+};
 
 function refusal(environment: Environment): string {
   try {
@@ -60,6 +65,7 @@ describe('a member', () => {
 
   test('needs no token while everything is on this machine', () => {
     const environment = {
+      QUEEN_BIND_ADDR: '127.0.0.1',
       QUEEN_RAFT_REPLICATOR: 'openraft',
       QUEEN_RAFT_PEERS: LOCAL_PEERS,
       QUEEN_RAFT_LISTEN: '127.0.0.1:7400',

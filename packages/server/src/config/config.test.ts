@@ -21,7 +21,7 @@ describe('readConfig', () => {
   test('an empty environment gives the documented defaults', () => {
     expect(readConfig({}, Infinity)).toEqual({
       port: 6632,
-      bindAddress: '0.0.0.0',
+      bindAddress: '127.0.0.1',
       httpWorkers: expect.any(Number),
       memoryShare: 1,
       loweredDefaults: {},

@@ -12,7 +12,6 @@ import type { HeaderLimits, PresetName, TimerLimits } from '@queen-ts/protocol';
 import type { EphemeralLimits } from '@queen-ts/cluster';
 import type { KafkaSettings } from '@queen-ts/kafka';
 import { hostname } from 'node:os';
-import { isIP } from 'node:net';
 import { readBrowserSettings } from './browser-settings.ts';
 import type { BrowserSettings } from './browser-settings.ts';
 import {
@@ -29,6 +28,7 @@ import type { EncryptionSettings } from './encryption-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
 import type { Environment } from './environment.ts';
 import { readEphemeral } from './ephemeral-settings.ts';
+import { checkExposure, readBindAddress } from './exposure.ts';
 import { readHeaderLimits } from './header-settings.ts';
 import { readJwt } from './jwt-settings.ts';
 import type { JwtSettings } from './jwt-settings.ts';
@@ -148,7 +148,6 @@ const WRITE_TIMEOUT_MS_MAX = 60_000;
 const PORT_DEFAULT = 6632;
 const SIZE_MAX = 2 ** 31 - 1;
 const MEBIBYTE = 1024 * 1024;
-const HOST_NAME = /^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$/;
 const ORDINAL_SUFFIX = /-(\d{1,9})$/;
 
 const SUBSCRIPTION_MODES: ReadonlyMap<string, 'all' | 'new'> = new Map([
@@ -190,12 +189,10 @@ export function readConfig(variables: Environment, visibleBytes = memoryLimitByt
     memoryShare: memoryShare(limitBytes),
     ...(limitBytes < Infinity && { memoryLimitBytes: limitBytes }),
   };
-  return {
-    ...config,
-    ...readLink(environment, config.nodeId),
-    loweredDefaults: lowered,
-    kafka: readKafka(environment, config),
-  };
+  const link = readLink(environment, config.nodeId);
+  const kafka = readKafka(environment, config);
+  checkExposure(environment, { ...config, kafka });
+  return { ...config, ...link, loweredDefaults: lowered, kafka };
 }
 
 function readNode(
@@ -279,15 +276,6 @@ function readPopTimeout(environment: Environment): number {
   const range = { min: 1, max: POP_TIMEOUT_MS_MAX };
   const alias = readInteger(environment, 'POP_DEFAULT_TIMEOUT_MS', { ...range, fallback: 30_000 });
   return readInteger(environment, 'DEFAULT_TIMEOUT', { ...range, fallback: alias });
-}
-
-function readBindAddress(environment: Environment): string {
-  const text = readText(environment, 'QUEEN_BIND_ADDR');
-  if (text === undefined) return '0.0.0.0';
-  if (isIP(text) === 0 && !HOST_NAME.test(text)) {
-    throw badValue('QUEEN_BIND_ADDR', text, 'an address or host name without a port (see PORT)');
-  }
-  return text;
 }
 
 function readNodeId(environment: Environment): number {

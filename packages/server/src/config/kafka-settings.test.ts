@@ -5,7 +5,7 @@ import { JWT_ENV } from '../testing/tokens.ts';
 import { readConfig } from './config.ts';
 import { settingsWithoutEffect } from './unsupported.ts';
 
-const ON = { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_BIND_ADDR: '127.0.0.1' };
+const ON = { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_ALLOW_ANONYMOUS: 'true' };
 
 const read = (environment, limitBytes = Infinity) =>
   readConfig({ ...ON, ...environment }, limitBytes).kafka;
@@ -35,7 +35,7 @@ test.each([
 });
 
 test.each([
-  [{ QUEEN_BIND_ADDR: '' }, 'set QUEEN_KAFKA_ADVERTISED_ADDR'],
+  [{ QUEEN_BIND_ADDR: '0.0.0.0' }, 'set QUEEN_KAFKA_ADVERTISED_ADDR'],
   [{ QUEEN_BIND_ADDR: '::' }, 'set QUEEN_KAFKA_ADVERTISED_ADDR'],
   [{ QUEEN_KAFKA_ADVERTISED_ADDR: ':9092' }, 'set QUEEN_KAFKA_ADVERTISED_ADDR'],
   [{ QUEEN_KAFKA_ADVERTISED_ADDR: 'PLAINTEXT://a:9092' }, 'without a scheme'],

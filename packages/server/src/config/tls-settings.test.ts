@@ -8,6 +8,7 @@ import { readConfig } from './config.ts';
 import { settingsWithoutEffect } from './unsupported.ts';
 
 const MEMBER = {
+  QUEEN_BIND_ADDR: '127.0.0.1',
   QUEEN_RAFT_REPLICATOR: 'raft',
   QUEEN_RAFT_PEERS: '1=a:7400/a:6632',
   QUEEN_RAFT_TOKEN: 'secret',

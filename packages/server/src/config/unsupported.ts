@@ -26,6 +26,7 @@ const REFUSED_WHEN_ON: ReadonlyMap<string, string> = new Map([
 const SUPPORTED: ReadonlySet<string> = new Set([
   'PORT',
   'QUEEN_BIND_ADDR',
+  'QUEEN_ALLOW_ANONYMOUS',
   'QUEEN_HTTP_WORKERS',
   'QUEEN_MEMORY_LIMIT_BYTES',
   'QUEEN_CORS_ORIGINS',

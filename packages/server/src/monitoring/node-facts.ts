@@ -1,6 +1,7 @@
 // What an operator asks about one process: clock, disk, open files, memory and exposure.
 
 import type { Clock } from '@queen-ts/base';
+import { isLoopbackHost } from '@queen-ts/cluster';
 import type { Broker } from '@queen-ts/cluster';
 import { describeWork, readNumbersUsed } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
@@ -10,7 +11,6 @@ import { memoryLimitBytes } from '../config/machine.ts';
 import { usedPart } from '../system/disk-watch.ts';
 import type { DiskWatch } from '../system/disk-watch.ts';
 import type { InternalErrors } from '../logging/internal-errors.ts';
-import { isLoopback } from '../system/loopback.ts';
 import type { LinkStatus } from './link-status.ts';
 
 const READ_TIMEOUT_US = 200_000;
@@ -146,7 +146,7 @@ function diskOf({ disk, diskHighPercent, diskLowPercent }: NodeHost): NodeFacts[
 }
 
 function exposureOf({ address, isAuthenticated, hasTls }: NodeHost): NodeFacts['exposure'] {
-  const open = !isAuthenticated && !isLoopback(address);
+  const open = !isAuthenticated && !isLoopbackHost(address);
   return { address, authenticated: isAuthenticated, tls: hasTls, open };
 }
 

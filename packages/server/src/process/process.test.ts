@@ -7,7 +7,6 @@ import { describe, expect, test } from 'vitest';
 import { badValue } from '../config/config-error.ts';
 import { HttpServer } from '../http/sockets/http-server.ts';
 import packageJson from '../../package.json' with { type: 'json' };
-import { isLoopback } from '../system/loopback.ts';
 import { banner } from './banner.ts';
 import { createLog } from '../logging/log.ts';
 import { peerListenRefusal, refusalText } from '../system/refusal.ts';
@@ -60,17 +59,6 @@ describe('the banner', () => {
   test('puts IPv6 addresses in brackets', () => {
     const text = banner({ ...facts, address: { address: '::1', port: 1, family: 'IPv6' } });
     expect(text).toContain('http://[::1]:1');
-  });
-
-  test.each([
-    ['127.0.0.1', true],
-    ['127.1.2.3', true],
-    ['::1', true],
-    ['0.0.0.0', false],
-    ['::', false],
-    ['10.0.0.1', false],
-  ])('%s is loopback: %s', (address, expected) => {
-    expect(isLoopback(address)).toBe(expected);
   });
 });
 

@@ -9,7 +9,6 @@ import { readConfig } from '../config/config.ts';
 import type { Config } from '../config/config.ts';
 import { readDataDirectory } from '../config/data-directory.ts';
 import { settingsWithoutEffect } from '../config/unsupported.ts';
-import { isLoopback } from '../system/loopback.ts';
 import { addressText, banner, localUrl } from './banner.ts';
 import { collectNearLimit } from '../system/dead-buffers.ts';
 import { standardOutputSink } from '../logging/log-sink.ts';
@@ -89,13 +88,6 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
   const kafka = node.kafka && addressText(node.kafka);
   if (config.logJson) log.info({ ...address, tls, kafka, dataDirectory, isNew }, 'listening');
   else process.stdout.write(banner({ ...node, nodeId: config.nodeId }));
-  const open = [address.address, config.kafka?.listen.host ?? 'localhost'].find(
-    (host) => !isLoopback(host) && host !== 'localhost',
-  );
-  if (config.jwt === undefined && open !== undefined) {
-    const message = 'open to everybody who reaches this address: there is no authentication';
-    log.warn({ address: open }, message);
-  }
   if ((config.jwt?.secret?.length ?? Infinity) < SECRET_BYTES_MIN) {
     log.warn(
       `JWT_SECRET can be guessed from a token: use at least ${SECRET_BYTES_MIN} random bytes`,
