@@ -56,7 +56,9 @@ export class Deployment {
       QUEEN_KAFKA_ADDR: (this.#kafkaAddress ??= `127.0.0.1:${await reservePort()}`),
     };
     await Promise.all(
-      this.nodes.map((node) => node.start({ ...environment, ...(node.id === 1 && kafka) })),
+      this.nodes.map((node) =>
+        node.start({ JWT_ENABLED: 'false', ...environment, ...(node.id === 1 && kafka) }),
+      ),
     );
     await Promise.all(this.nodes.map((node) => node.healthy()));
   }

@@ -65,6 +65,7 @@ describe('readConfig', () => {
       logJson: false,
       metricsSeriesMax: 1000,
       trustsTenantHeader: false,
+      isJwtStated: false,
     });
   });
 
@@ -185,6 +186,7 @@ describe('readConfig', () => {
       logJson: true,
       metricsSeriesMax: 50,
       trustsTenantHeader: false,
+      isJwtStated: false,
     });
   });
 
@@ -298,7 +300,7 @@ describe('settings that this build does not have', () => {
       try {
         return readConfig({ [name]: '1' }) !== undefined;
       } catch (error) {
-        return !String(error).includes('this build does not have');
+        return !/this build does not have|but JWT_ENABLED is not/.test(String(error));
       }
     };
     expect(reported.filter(isAccepted)).toEqual([]);

@@ -30,7 +30,7 @@ import type { Environment } from './environment.ts';
 import { readEphemeral } from './ephemeral-settings.ts';
 import { checkExposure, readBindAddress } from './exposure.ts';
 import { readHeaderLimits } from './header-settings.ts';
-import { readJwt } from './jwt-settings.ts';
+import { isJwtStated, readJwt } from './jwt-settings.ts';
 import type { JwtSettings } from './jwt-settings.ts';
 import { readKafka } from './kafka-settings.ts';
 import { readLink } from './link-settings.ts';
@@ -67,6 +67,8 @@ export interface Config
   /** 0 lets the system choose a free port. */
   readonly port: number;
   readonly bindAddress: string;
+  /** Whether `JWT_ENABLED` is set, to either value. */
+  readonly isJwtStated: boolean;
   /** Worker threads on the client port; 0: the core thread serves it. */
   readonly httpWorkers: number;
   /** The part of their usual size that caches may have under the memory limit. */
@@ -242,6 +244,7 @@ function readNode(
     ...readDefaultPreset(environment),
     ...readAdmission(environment),
     jwt: readJwt(environment),
+    isJwtStated: isJwtStated(environment),
     cpToken: readText(environment, 'QUEEN_PROXY_CP_TOKEN'),
     ...readBrowserSettings(environment),
     ...readEncryption(environment),

@@ -15,6 +15,9 @@ const WEAK = generateKeyPairSync('rsa', { modulusLength: 1024 }).publicKey.expor
 
 test.each([
   [ON, 'need JWT_SECRET'],
+  [{ JWT_SECRET: 'hidden' }, 'JWT_SECRET is set, but JWT_ENABLED is not'],
+  [{ JWT_PUBLIC_KEY: PUBLIC, JWT_ENABLED: '' }, 'JWT_PUBLIC_KEY is set, but JWT_ENABLED is not'],
+  [{ JWT_JWKS_URL: 'http://127.0.0.1/hidden' }, 'JWT_JWKS_URL is set, but JWT_ENABLED is not'],
   [{ ...ON, JWT_JWKS_URL: 'http://127.0.0.1/hidden' }, 'no key for JWT_ALGORITHM'],
   [{ ...HS, JWT_ALGORITHM: 'RS256' }, 'need JWT_PUBLIC_KEY or JWT_JWKS_URL'],
   [{ ...HS, JWT_ALGORITHM: 'none' }, 'JWT_ALGORITHM="none" is not valid'],
@@ -46,7 +49,7 @@ test('a PEM key may be on one line, and wins over a JWKS URL', () => {
   expect(settingsWithoutEffect(env)).toEqual(['JWT_JWKS_URL']);
 });
 
-test('a secret without JWT_ENABLED is reported as having no effect', () => {
+test('a secret with JWT_ENABLED off is reported as having no effect', () => {
   expect(settingsWithoutEffect({ JWT_SECRET: 'x', JWT_ENABLED: 'off' })).toEqual(['JWT_SECRET']);
   expect(settingsWithoutEffect({ ...HS, JWT_ISUER: 'x', JWT_ISSUER: 'x' })).toEqual(['JWT_ISUER']);
 });

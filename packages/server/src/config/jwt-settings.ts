@@ -65,6 +65,15 @@ const ALGORITHMS = new Map<string, readonly string[]>([
 const RSA_BITS_MIN = 2048;
 const SKIP_PATHS_DEFAULT = ['/health', '/metrics/prometheus', '/metrics', '/'];
 
+/** Each of them shows that authentication was meant. */
+const KEY_VARIABLES = [
+  'JWT_SECRET_FILE',
+  'JWT_SECRET',
+  'JWT_PUBLIC_KEY_FILE',
+  'JWT_PUBLIC_KEY',
+  'JWT_JWKS_URL',
+];
+
 /** The variables that apply to every key source. */
 const GENERAL_VARIABLES = [
   'JWT_ALGORITHM',
@@ -89,8 +98,19 @@ export function isHmac(algorithm: string): boolean {
   return HMAC.includes(algorithm);
 }
 
+/** Whether the operator has decided for or against authentication. */
+export function isJwtStated(environment: Environment): boolean {
+  return readText(environment, 'JWT_ENABLED') !== undefined;
+}
+
 /** Returns undefined unless `JWT_ENABLED` is on. Throws ConfigError. */
 export function readJwt(environment: Environment): JwtSettings | undefined {
+  const key = KEY_VARIABLES.find((name) => readText(environment, name) !== undefined);
+  if (key !== undefined && !isJwtStated(environment)) {
+    throw new ConfigError(
+      `${key} is set, but JWT_ENABLED is not: set JWT_ENABLED=true to require tokens, or JWT_ENABLED=false to run without authentication`,
+    );
+  }
   if (!readBoolean(environment, 'JWT_ENABLED', false)) return undefined;
   const text = (name: string, fallback: string): string => readText(environment, name) ?? fallback;
   const skew = { min: 0, max: 3600, fallback: 30 };

@@ -68,6 +68,19 @@ function warnings() {
   return { lines, written: createLog({ logLevel: 'warn', logJson: true, nodeId: 1 }, sink) };
 }
 
+test(
+  'data that was served with JWT is served without it only if JWT_ENABLED says so',
+  async () => {
+    await stop(await start());
+    await stop(await start({ JWT_ENABLED: 'true', JWT_SECRET: 'secret' }));
+    await expect(start()).rejects.toThrow(/served with authentication.*JWT_ENABLED=false/);
+    await expect(start({ QUEEN_ALLOW_ANONYMOUS: 'true' })).rejects.toThrow('JWT_ENABLED');
+    await stop(await start({ JWT_ENABLED: 'false' }));
+    await expect(start({ JWT_ENABLED: '' })).rejects.toThrow('JWT_ENABLED');
+  },
+  TEST_MS_MAX,
+);
+
 describe('a node', () => {
   test(
     'stores what it acknowledges, and delivers it after a restart',

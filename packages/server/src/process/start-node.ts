@@ -6,7 +6,13 @@ import { isError } from '@queen-ts/base';
 import { DiskGate, guardedScheduler } from '@queen-ts/cluster';
 import type { CredentialSource, HostPort, Member, Scheduler } from '@queen-ts/cluster';
 import type { KafkaListener } from '@queen-ts/kafka';
-import { openDataDirectory, readMirrorFile, writeMirrorFile } from '@queen-ts/storage';
+import {
+  markServedWithJwt,
+  openDataDirectory,
+  readMirrorFile,
+  wasServedWithJwt,
+  writeMirrorFile,
+} from '@queen-ts/storage';
 import type { DataDirectory, MirrorFile } from '@queen-ts/storage';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -50,7 +56,7 @@ import { fitToFileLimit, kafkaShareOf, readFileLimit } from './file-limit.ts';
 import { InternalErrors } from '../logging/internal-errors.ts';
 import { entryCacheBytesOf, nodeIdOf, openMember } from './open-member.ts';
 import { prepareMirror } from './prepare-mirror.ts';
-import { peerListenRefusal } from '../system/refusal.ts';
+import { peerListenRefusal, StartRefusal } from '../system/refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
 import { runAfter, SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from '../system/system.ts';
 import { tellWaiting } from './waiting-notice.ts';
@@ -114,6 +120,7 @@ export async function startNode(
   const { log, onFailure: crash, signal = new AbortController().signal } = options;
   const { isEmbedded = false } = options;
   refuseWrongClock(Date.now());
+  refuseLostJwt(config);
   const accessControl = new AccessControl(config, SYSTEM_CLOCK, log);
   const fileLimit = readFileLimit();
   const workerCount = isEmbedded ? 0 : await usableWorkerCount(config, log);
@@ -157,6 +164,14 @@ export async function startNode(
     if (isAbortOf(signal, error)) return undefined;
     throw error;
   }
+}
+
+/** A start that has lost its variables must not open the data to everybody. */
+function refuseLostJwt({ isJwtStated, dataDirectory }: Config): void {
+  if (isJwtStated || !wasServedWithJwt(dataDirectory)) return;
+  throw new StartRefusal(
+    `${dataDirectory}: this data was served with authentication, but JWT_ENABLED is not set: set JWT_ENABLED=true with its key, or JWT_ENABLED=false to serve it without tokens`,
+  );
 }
 
 async function usableWorkerCount(config: Config, log: Logger): Promise<number> {
@@ -218,6 +233,7 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
   let member: Member;
   let standby: Standby | undefined;
   try {
+    if (config.jwt !== undefined) await markServedWithJwt(directory.path);
     const mirrorFile = await readMirrorFile(directory.path);
     member = await openMember(config, {
       ...parts,

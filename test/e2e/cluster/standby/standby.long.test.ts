@@ -156,7 +156,7 @@ test('routes, filtered groups, keys and Kafka offsets go on after a promotion', 
   const grants = [{ queue: 'orders', group: 'large', ops: ['produce', 'consume'] }];
   await eventually('the queue', () => connect(origin).queue('orders').create(), WAIT_MS);
   const { secret } = await connect(origin).keys.create({ name: 'app', grants });
-  origin.settings = kafka;
+  origin.settings = { ...kafka, JWT_ENABLED: 'false' };
   await origin.restart();
   await standby.follow(source).start();
   const before = connect(origin);
