@@ -23,7 +23,12 @@ export const benchmark = defineBenchmark({
     const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
     const hs256 = { JWT_ENABLED: 'true', JWT_SECRET: secret };
-    const rs256 = { JWT_ENABLED: 'true', JWT_ALGORITHM: 'RS256', JWT_PUBLIC_KEY: pem };
+    const rs256 = {
+      JWT_ENABLED: 'true',
+      JWT_ALGORITHM: 'RS256',
+      JWT_PUBLIC_KEY: pem,
+      JWT_AUDIENCE: '*',
+    };
     await run.turns({ seconds }, async (stage) => ({
       'no JWT': await pushes(stage, {}, null),
       HS256: await pushes(stage, hs256, await sign('HS256', Buffer.from(secret))),

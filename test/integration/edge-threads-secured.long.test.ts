@@ -35,6 +35,7 @@ beforeAll(async () => {
     QUEEN_CORS_ORIGINS: 'https://app.example',
     JWT_ENABLED: 'true',
     JWT_ALGORITHM: 'EdDSA',
+    JWT_AUDIENCE: '*',
     JWT_PUBLIC_KEY: publicKey.export({ type: 'spki', format: 'pem' }),
     JWT_TENANT_CLAIM: 'tenant',
   };

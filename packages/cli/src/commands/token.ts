@@ -66,13 +66,14 @@ async function mint(
   const needsTenant = tenant === undefined && TRUE.test(setting('JWT_TENANT_REQUIRED') ?? '');
   if (needsTenant && role !== 'admin') fail('JWT_TENANT_REQUIRED is on: add --tenant');
   const clusterAdminName = setting('JWT_ROLE_CLUSTER_ADMIN') ?? 'cluster-admin';
+  const audience = setting('JWT_AUDIENCE');
   const iat = Math.floor(Date.now() / 1000);
   const claims: Record<string, unknown> = {
     sub: subject,
     [setting('JWT_ROLES_CLAIM') ?? 'role']: needsTenant ? clusterAdminName : roleName,
     queues: queue,
     iss: setting('JWT_ISSUER'),
-    [setting('JWT_AUDIENCE_CLAIM') ?? 'aud']: setting('JWT_AUDIENCE'),
+    [setting('JWT_AUDIENCE_CLAIM') ?? 'aud']: audience === '*' ? undefined : audience,
     iat,
     exp: expiresIn === Infinity ? undefined : iat + expiresIn,
   };

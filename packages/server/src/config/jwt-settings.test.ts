@@ -28,6 +28,8 @@ test.each([
   [{ ...HS, JWT_ALGORITHM: 'auto', JWT_PUBLIC_KEY: WEAK }, 'at least 2048 bits'],
   [{ ...ON, JWT_ALGORITHM: 'auto', JWT_JWKS_URL: 'http://a:hidden@127.0.0.1/' }, 'credentials'],
   [{ ...ON, JWT_ALGORITHM: 'auto', JWT_JWKS_URL: 'file:///hidden' }, 'an http(s) URL'],
+  [{ ...ON, JWT_ALGORITHM: 'auto', JWT_JWKS_URL: 'http://127.0.0.1/hidden' }, 'needs JWT_AUDIENCE'],
+  [{ ...ON, JWT_ALGORITHM: 'auto', JWT_PUBLIC_KEY: PUBLIC }, 'needs JWT_AUDIENCE'],
   [{ ...HS, JWT_SKIP_PATHS: '/api/*' }, 'prefixes that end with a slash'],
   [{ QUEEN_CORS_ORIGINS: 'app.example.com' }, 'such as https://app.example.com'],
   [{ QUEEN_CORS_ORIGINS: 'https://app.example.com/app' }, 'without a path'],
@@ -44,7 +46,9 @@ test('a PEM key may be on one line, and wins over a JWKS URL', () => {
     JWT_ALGORITHM: 'auto',
     JWT_PUBLIC_KEY: PUBLIC.replaceAll('\n', '\\n'),
     JWT_JWKS_URL: 'http://127.0.0.1/keys',
+    JWT_AUDIENCE: '*',
   };
+  expect(readConfig(env).jwt!.audience).toBeUndefined();
   expect(readConfig(env).jwt).toMatchObject({ algorithms: ['EdDSA', 'Ed25519'], jwks: undefined });
   expect(settingsWithoutEffect(env)).toEqual(['JWT_JWKS_URL']);
 });

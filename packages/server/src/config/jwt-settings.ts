@@ -26,6 +26,7 @@ export interface JwtSettings {
   readonly publicKey: KeyObject | undefined;
   readonly jwks: JwksSettings | undefined;
   readonly issuer: string | undefined;
+  /** Undefined: any. */
   readonly audience: string | undefined;
   /** The claim that must be or contain `audience`. */
   readonly audienceClaim: string;
@@ -114,10 +115,11 @@ export function readJwt(environment: Environment): JwtSettings | undefined {
   if (!readBoolean(environment, 'JWT_ENABLED', false)) return undefined;
   const text = (name: string, fallback: string): string => readText(environment, name) ?? fallback;
   const skew = { min: 0, max: 3600, fallback: 30 };
+  const keys = readKeys(environment);
   return {
-    ...readKeys(environment),
+    ...keys,
     issuer: readText(environment, 'JWT_ISSUER'),
-    audience: readText(environment, 'JWT_AUDIENCE'),
+    audience: readAudience(environment, keys),
     audienceClaim: readAudienceClaim(environment),
     clockSkewSeconds: readInteger(environment, 'JWT_CLOCK_SKEW', skew),
     skipPaths: readSkipPaths(environment),
@@ -149,6 +151,21 @@ export function jwtVariablesInUse(environment: Environment): readonly string[] {
     ...(wanted.some(isHmac) ? ['JWT_SECRET'] : []),
     ...(wanted.every(isHmac) ? [] : ofPublicKeys),
   ];
+}
+
+/** Whoever has the private key of a public one may also sign for other services. */
+function readAudience(
+  environment: Environment,
+  { publicKey, jwks }: Pick<JwtSettings, 'publicKey' | 'jwks'>,
+): string | undefined {
+  const audience = readText(environment, 'JWT_AUDIENCE');
+  if (audience === undefined && (publicKey ?? jwks) !== undefined) {
+    throw new ConfigError(
+      `${jwks === undefined ? 'JWT_PUBLIC_KEY' : 'JWT_JWKS_URL'} needs JWT_AUDIENCE, or the issuer's tokens for other services would pass: ` +
+        'set it to the "aud" of tokens for this broker, or to * if the issuer signs for nothing else',
+    );
+  }
+  return audience === '*' ? undefined : audience;
 }
 
 function readAudienceClaim(environment: Environment): string {

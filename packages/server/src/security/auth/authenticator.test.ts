@@ -23,7 +23,11 @@ function setUp(env = {}) {
   const lines: string[] = [];
   const sink = { write: (line) => void lines.push(line) };
   const log = createLog({ logLevel: 'trace', logJson: true, nodeId: 1 }, sink);
-  const authenticator = new Authenticator(readJwt({ ...JWT_ENV, ...env })!, clock, log);
+  const authenticator = new Authenticator(
+    readJwt({ ...JWT_ENV, JWT_AUDIENCE: '*', ...env })!,
+    clock,
+    log,
+  );
   /** `ok`, or the reason of the refusal. */
   const check = async (token) =>
     Promise.resolve(authenticator.identify(await token)).then(
