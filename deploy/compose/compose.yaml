@@ -24,6 +24,7 @@ x-environment:
   QUEEN_ALLOW_ANONYMOUS: 'true'
   # Nodes that have run with jwt.yaml start without it only if this is `false` in `.env`.
   JWT_ENABLED: ${JWT_ENABLED:-}
+  QUEEN_ALLOWED_HOSTS: ${QUEEN_ALLOWED_HOSTS:-}
   QUEEN_RAFT_REPLICATOR: raft
   QUEEN_RAFT_PEERS: 1=queen-1:7400/queen-1:6632,2=queen-2:7400/queen-2:6632,3=queen-3:7400/queen-3:6632
   QUEEN_RAFT_LISTEN: 0.0.0.0:7400

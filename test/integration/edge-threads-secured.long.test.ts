@@ -103,7 +103,11 @@ test('workers do TLS, authentication, inflating and parsing while the core threa
     [400, 'JSON', { body: gzipSync('{"items":['), headers: gzip }],
     [401, 'unauthorized', { body, claims: null }],
     [403, 'write-only', { body, claims: { role: 'read-only' } }],
-    [403, 'Host', { body, headers: { host: 'elsewhere.example' } }],
+    [
+      403,
+      'Host',
+      { body, headers: { host: 'elsewhere.example', 'sec-fetch-site': 'same-origin' } },
+    ],
     [403, 'origin', { body, headers: { origin: 'https://elsewhere.example' } }],
   ];
   const released = join(directory, 'released');
@@ -128,7 +132,10 @@ test('workers do TLS, authentication, inflating and parsing while the core threa
 test('routes of the core thread have the same checks', async () => {
   const path = '/api/v1/resources/queues';
   expect((await send(path, { claims: null })).status).toBe(401);
-  expect((await send(path, { headers: { host: 'elsewhere.example' } })).status).toBe(403);
+  expect(
+    (await send(path, { headers: { host: 'elsewhere.example', 'sec-fetch-site': 'same-origin' } }))
+      .status,
+  ).toBe(403);
   for (const target of [path, '/api/v1/pop/queue/none']) {
     const { headers } = await send(target, { headers: { origin: 'https://app.example' } });
     expect(headers['access-control-allow-origin']).toBe('https://app.example');

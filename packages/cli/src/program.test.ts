@@ -48,15 +48,6 @@ test('dev is strict and on loopback whatever the environment says', async () => 
 });
 
 test.each([
-  [undefined, 'localhost,*.localhost'],
-  ['', 'localhost,*.localhost'],
-  ['queen.test', 'queen.test'],
-])('dev checks Host: QUEEN_ALLOWED_HOSTS=%j becomes %j', async (given, expected) => {
-  const { launches } = await run(['dev'], { env: { QUEEN_ALLOWED_HOSTS: given } });
-  expect(launches).toMatchObject([{ QUEEN_ALLOWED_HOSTS: expected }]);
-});
-
-test.each([
   [['--kafka'], {}, undefined],
   [['--kafka', '19092'], {}, '127.0.0.1:19092'],
   [['--kafka'], { QUEEN_KAFKA_ADDR: '0.0.0.0:9093' }, '127.0.0.1:9093'],

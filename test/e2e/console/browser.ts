@@ -20,14 +20,14 @@ export interface Visit extends BrowserContextOptions {
 }
 
 /** Starts the Chromium on `PATH`; throws if there is none. */
-export function launchBrowser(): Promise<Browser> {
+export function launchBrowser(...flags: string[]): Promise<Browser> {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   const paths = NAMES.flatMap((name) => folders.map((folder) => join(folder, name)));
   const executablePath = paths.find(isExecutable);
   if (executablePath === undefined) {
     throw new Error(`the console's tests need one of ${NAMES.join(', ')} on PATH`);
   }
-  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] });
+  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic', ...flags] });
 }
 
 /** Opens `url` in a new profile, which is closed and checked when the test ends. */

@@ -8,20 +8,14 @@ import type { CliContext } from '../host.ts';
 
 const DEV_VARIABLES = { QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_STRICT: 'true' };
 
-/** Stops DNS rebinding: a web page whose host name resolves to 127.0.0.1. */
-const DEV_HOSTS = 'localhost,*.localhost';
-
 /** Adds the command. */
 export function addDev(program: Command, context: CliContext): void {
   withBrokerOptions(program.command('dev'))
     .description('run a broker for development: on loopback, in strict mode')
     .option('--kafka [port]', 'also serve Kafka clients (default port: 9092)', parsePort)
     .action(async (options: BrokerOptions & { readonly kafka?: string | true }) => {
-      const hosts = {
-        QUEEN_ALLOWED_HOSTS: context.env['QUEEN_ALLOWED_HOSTS']?.trim() || DEV_HOSTS,
-      };
       const variables = { ...brokerVariables(options), ...kafkaVariables(options.kafka, context) };
-      const env = { ...context.env, ...variables, ...DEV_VARIABLES, ...hosts };
+      const env = { ...context.env, ...variables, ...DEV_VARIABLES };
       const onReady = (url: string): void => context.writeOut(nextSteps(url));
       context.setExitCode(await context.runBroker({ env, onReady }));
     });

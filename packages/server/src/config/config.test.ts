@@ -66,6 +66,7 @@ describe('readConfig', () => {
       metricsSeriesMax: 1000,
       trustsTenantHeader: false,
       isJwtStated: false,
+      allowedHosts: ['localhost', '*.localhost'],
     });
   });
 
@@ -187,6 +188,7 @@ describe('readConfig', () => {
       metricsSeriesMax: 50,
       trustsTenantHeader: false,
       isJwtStated: false,
+      allowedHosts: ['localhost', '*.localhost'],
     });
   });
 

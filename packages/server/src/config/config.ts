@@ -47,7 +47,7 @@ import type { TlsSettings } from './tls-settings.ts';
 import { refuseUnsupported } from './unsupported.ts';
 import { readHttpWorkers } from './worker-settings.ts';
 
-/** The settings of access control. Without any, only cross-origin requests are refused. */
+/** The settings of access control. Without any, only web pages of other origins are refused. */
 export interface AccessSettings extends BrowserSettings {
   /** Absent: authentication is off. */
   readonly jwt?: JwtSettings | undefined;

@@ -30,7 +30,7 @@ export async function preparePage(text: string): Promise<ConsolePage> {
     'Content-Type': 'text/html; charset=utf-8',
     'Content-Security-Policy': policyOf(text),
     'X-Content-Type-Options': 'nosniff',
-    'Referrer-Policy': 'no-referrer',
+    'Referrer-Policy': 'same-origin',
     // Revalidated on every load, so that an upgraded node serves its own console at once.
     'Cache-Control': 'no-cache',
     Vary: 'Accept-Encoding',

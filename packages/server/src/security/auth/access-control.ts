@@ -18,6 +18,7 @@ import { Authenticator } from './authenticator.ts';
 import {
   allowedOrigin,
   isCrossOrigin,
+  isFromUnknownPage,
   isHostAllowed,
   isTopLevelLink,
   serveCrossOrigin,
@@ -95,12 +96,21 @@ export class AccessControl {
       if (allowedHosts !== undefined && !isHostAllowed(exchange, allowedHosts)) {
         throw this.#count(new AccessError('host'));
       }
+      if (!isPublic && isFromUnknownPage(exchange) && this.#needsNoToken(exchange)) {
+        throw this.#count(new AccessError('page'));
+      }
       if (!isCrossOrigin(exchange)) return next(exchange);
       const origin = allowedOrigin(exchange, this.#settings);
       if (origin !== undefined) return serveCrossOrigin(exchange, origin, next);
       if (isPublic && isTopLevelLink(exchange)) return next(exchange);
       throw this.#count(new AccessError('origin'));
     };
+  }
+
+  #needsNoToken(exchange: Exchange): boolean {
+    const { jwt } = this.#settings;
+    if (jwt === undefined) return true;
+    return isSkipped(jwt.skipPaths, exchange.req.path);
   }
 
   #withToken(handler: Handler, rule: TokenRule): Handler {

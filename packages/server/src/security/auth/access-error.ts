@@ -31,6 +31,10 @@ const REFUSALS = {
   role: ['forbidden', 'Insufficient permissions'],
   scope: ['forbidden', 'Insufficient permissions'],
   origin: ['forbidden', 'cross-origin request refused: add the origin to QUEEN_CORS_ORIGINS'],
+  page: [
+    'forbidden',
+    'the browser does not show which page sent this request, as with an image or a link: use the console, the SDK or curl',
+  ],
   host: ['forbidden', 'unknown Host: add the name to QUEEN_ALLOWED_HOSTS'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>;
 

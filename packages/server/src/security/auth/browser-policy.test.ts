@@ -10,6 +10,13 @@ const APP = 'https://app.example.com';
 const FROM_APP = { Origin: APP, 'Sec-Fetch-Site': 'cross-site' };
 const LINK = { 'Sec-Fetch-Site': 'cross-site', 'Sec-Fetch-Mode': 'navigate' };
 
+/** What Chromium sends over plain HTTP to anything but loopback. */
+const PLAIN = {
+  'User-Agent': 'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140',
+  'Accept-Encoding': 'gzip, deflate',
+  'Accept-Language': 'en-US',
+};
+
 async function serve(env = {}, limits = HTTP_LIMITS_DEFAULT) {
   const { jwt, corsOrigins, allowedHosts } = readConfig(env);
   const node = testEdge({ config: { jwt, corsOrigins, allowedHosts } });
@@ -40,7 +47,7 @@ test.each([
   ['another port in an old browser', { Origin: 'http://localhost:3000' }, false],
   ['a sandboxed page', { Origin: 'null' }, false],
 ])('a request from %s', async (_name, headers, passes) => {
-  const { send } = await serve();
+  const { send } = await serve({ QUEEN_ALLOWED_HOSTS: 'app.example.com' });
   const response = await send('GET /api/v1/raft/status', headers);
   expect(response.status).toBe(passes ? 200 : 403);
   expect(response.headers.has('access-control-allow-origin')).toBe(false);
@@ -136,8 +143,58 @@ test.each([
   ['rebound.test:6632', 403],
   ['localhost.rebound.test', 403],
   ['notlocalhost', 403],
-])('with QUEEN_ALLOWED_HOSTS, Host %s responds %i', async (Host, status) => {
-  const { send } = await serve({ QUEEN_ALLOWED_HOSTS: 'localhost,*.localhost' });
+])('by default, a browser’s Host %s responds %i', async (Host, status) => {
+  const { send } = await serve();
   const headers = { Host, 'Sec-Fetch-Site': 'same-origin' };
   expect((await send('GET /health/live', headers)).status).toBe(status);
+});
+
+describe('under a name that is not listed', () => {
+  const statusOf = async (headers, env = {}) =>
+    (await (await serve(env)).send('GET /health/live', { Host: 'queen.test', ...headers })).status;
+
+  test.each([
+    ['a page', PLAIN, 403],
+    ['a page that poses as the SDK', { ...PLAIN, 'Queen-Strict': 'true' }, 403],
+    ['a page that poses as Node', { ...PLAIN, 'User-Agent': 'node', 'Accept-Language': '*' }, 403],
+    ['a page that empties headers', { ...PLAIN, 'User-Agent': '', 'Accept-Language': '' }, 403],
+    ['curl', { 'User-Agent': 'curl/8' }, 200],
+    ['Node', { 'Accept-Language': '*', 'Sec-Fetch-Mode': 'cors' }, 200],
+    ['Deno', { 'Accept-Language': '*', 'Accept-Encoding': 'gzip,br' }, 200],
+    ['PowerShell', { 'User-Agent': 'Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4' }, 200],
+  ])('%s gets its status', async (_name, headers, status) => {
+    expect(await statusOf(headers)).toBe(status);
+  });
+
+  test.each([
+    [{ QUEEN_ALLOWED_HOSTS: '*.test' }, 200],
+    [{ QUEEN_ALLOWED_HOSTS: '*' }, 200],
+    [JWT_ENV, 200],
+    [{ ...JWT_ENV, QUEEN_ALLOWED_HOSTS: 'other.test' }, 403],
+  ])('a page depends on the settings (%#)', async (env, status) => {
+    expect(await statusOf(PLAIN, env)).toBe(status);
+  });
+});
+
+describe('over plain HTTP at a network address', () => {
+  const headersOf = (extra) => ({ ...PLAIN, Host: '10.0.0.1:6632', ...extra });
+
+  test.each([
+    ['an image on another site', { Accept: 'image/*', Referer: 'http://other.test/' }, 403],
+    ['a link without a referrer', { Accept: 'text/html' }, 403],
+    ['a no-cors fetch', { Accept: 'application/json' }, 403],
+    ['a page on another port', { Referer: 'http://10.0.0.1:8080/' }, 403],
+    ['its own page', { Referer: 'http://10.0.0.1:6632/' }, 200],
+    ['the SDK in its own page', { 'Queen-Strict': 'true' }, 200],
+  ])('the API responds to %s', async (_name, extra, status) => {
+    const path = '/api/v1/raft/status';
+    for (const env of [{}, { ...JWT_ENV, JWT_SKIP_PATHS: path }]) {
+      const { send } = await serve(env);
+      expect((await send(`GET ${path}`, headersOf(extra))).status).toBe(status);
+    }
+  });
+
+  test('a link to a public page works', async () => {
+    expect((await (await serve()).send('GET /docs', headersOf({}))).status).toBe(200);
+  });
 });

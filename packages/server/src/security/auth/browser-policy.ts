@@ -13,20 +13,58 @@ import { withExtraHeaders } from '../../http/response/extra-headers.ts';
 const EXPOSED_HEADERS = 'Queen-Pop-Reason, Queen-Warning, Retry-After, *';
 const PREFLIGHT_MAX_AGE_SECONDS = '600';
 
+/** Every browser engine has this word in its `User-Agent`. PowerShell, which also claims to be Mozilla, does not. */
+const BROWSER_AGENT = /\bGecko\b/;
+
+/** What Deno asks for. A page cannot set `Accept-Encoding`, and no browser sends this. */
+const DENO_ENCODINGS = /^gzip, ?br$/;
+
 /** Whether a browser says that a page of another origin caused the request. */
 export function isCrossOrigin(exchange: Exchange): boolean {
   const site = requestHeader(exchange, 'sec-fetch-site');
   // `none` is an address that the user typed. `same-site` includes other ports of localhost.
   if (site !== undefined) return site !== 'same-origin' && site !== 'none';
   const origin = requestHeader(exchange, 'origin');
-  if (origin === undefined) return false;
+  return origin !== undefined && !isOwnUrl(exchange, origin);
+}
+
+/**
+ * Whether a browser does not show which page caused the request. Over plain HTTP beyond loopback it sends no
+ * `Sec-Fetch-Site`, and no `Origin` with an image, a script, a link or a `no-cors` fetch. In those, another site cannot
+ * change `User-Agent`, forge `Referer`, or add the SDK's header.
+ */
+export function isFromUnknownPage(exchange: Exchange): boolean {
+  if (!hasBrowserAgent(exchange)) return false;
+  if (['sec-fetch-site', 'origin', 'queen-strict'].some((name) => has(exchange, name)))
+    return false;
+  return !isOwnUrl(exchange, requestHeader(exchange, 'referer') ?? '');
+}
+
+/** Also true for a page that disguises its same-origin request: it may replace some headers, but can remove none. */
+function mayBeBrowser(exchange: Exchange): boolean {
+  if (has(exchange, 'sec-fetch-site') || has(exchange, 'origin')) return true;
+  if (hasBrowserAgent(exchange)) return true;
+  // The `fetch` of Node and of Deno send it too. Only Node sends `Sec-Fetch-Mode` without `Sec-Fetch-Site`.
+  if (!has(exchange, 'accept-language') || has(exchange, 'sec-fetch-mode')) return false;
+  return !DENO_ENCODINGS.test(requestHeader(exchange, 'accept-encoding') ?? '');
+}
+
+function hasBrowserAgent(exchange: Exchange): boolean {
+  return BROWSER_AGENT.test(requestHeader(exchange, 'user-agent') ?? '');
+}
+
+function has(exchange: Exchange, header: string): boolean {
+  return requestHeader(exchange, header) !== undefined;
+}
+
+function isOwnUrl(exchange: Exchange, text: string): boolean {
   // Schemes are not compared, because a proxy may have ended TLS. A page cannot forge
   // `X-Forwarded-Host`: that would need a preflight.
   const forwarded = requestHeader(exchange, 'x-forwarded-host')?.split(',', 1)[0];
-  const url = URL.parse(origin);
+  const url = URL.parse(text);
   const isOrigin = (host: string | undefined): boolean =>
     host !== undefined && URL.parse(`${url?.protocol}//${host}`)?.host === url?.host;
-  return url === null || !(isOrigin(hostOf(exchange)) || isOrigin(forwarded));
+  return url !== null && (isOrigin(hostOf(exchange)) || isOrigin(forwarded));
 }
 
 /** Whether the user followed a link, so that the page that had the link cannot read the response. */
@@ -46,10 +84,11 @@ export function allowedOrigin(exchange: Exchange, settings: BrowserSettings): st
   return corsOrigins.includes(origin) || corsOrigins.includes('*') ? origin : undefined;
 }
 
-/** Whether `Host` is in `patterns`. An IP address always passes: DNS rebinding needs a name. */
+/** Whether `Host` is in `patterns`. Other clients and IP addresses always pass: DNS rebinding needs a browser and a name. */
 export function isHostAllowed(exchange: Exchange, patterns: readonly string[]): boolean {
-  const host = hostOf(exchange)?.toLowerCase();
-  // Only HTTP/1.0 clients omit it, and no browser is one.
+  if (!mayBeBrowser(exchange)) return true;
+  const host = requestHeader(exchange, 'host')?.toLowerCase();
+  // Only HTTP/1.0 clients and calls within the process omit it, and no browser is one.
   if (host === undefined) return true;
   const name = host.replace(/\.?(:\d*)?$/, '').replace(/^\[(.*)\]$/, '$1');
   const matches = (pattern: string): boolean =>
