@@ -15,6 +15,7 @@ const broker = await createTestBroker({
     JWT_ENABLED: 'true',
     JWT_SECRET: SECRET,
     JWT_TENANT_CLAIM: 'tenant',
+    JWT_TENANT_REQUIRED: 'false',
     QUEEN_ENCRYPTION_KEY: '07'.repeat(32),
     QUEEN_MAX_BODY_BYTES: BODY_BYTES_MAX,
   },

@@ -38,6 +38,7 @@ beforeAll(async () => {
     JWT_AUDIENCE: '*',
     JWT_PUBLIC_KEY: publicKey.export({ type: 'spki', format: 'pem' }),
     JWT_TENANT_CLAIM: 'tenant',
+    JWT_TENANT_REQUIRED: 'false',
   };
   node = new MemberProcess({ id: 1, httpPort: port, environment });
   await node.spawn();

@@ -12,7 +12,12 @@ const put = { op: 'put', ...row, value: 1, forever: true };
 
 test('only an admin writes the planned size, and other rows stay open', async () => {
   const adminToken = tokenOf({ role: 'admin' });
-  const env = { JWT_ENABLED: true, JWT_SECRET, JWT_TENANT_CLAIM: 'tenant' };
+  const env = {
+    JWT_ENABLED: true,
+    JWT_SECRET,
+    JWT_TENANT_CLAIM: 'tenant',
+    JWT_TENANT_REQUIRED: 'false',
+  };
   const { broker, fetch, post } = await start({}, 'ordered', env, bearer(adminToken));
   const admin = broker.connect({ bearerToken: adminToken });
   await admin.kv.put(row.ns, row.key, 3, { forever: true });

@@ -343,11 +343,12 @@ const envelope: readonly Rule[] = [
   uncheckedRule('§0.5 deadlines of push, ack and transaction', 'needs a stalled broker'),
   uncheckedRule('§0.6 access levels by role', 'JWT is off on the node under test'),
   uncheckedRule('§0.7 the tenant header', 'tenancy is off on the node under test'),
-  rule('§0.7 with tenancy off the tenant header changes nothing', async (scene) => {
+  rule('§0.7 with tenancy off the tenant header is refused and changes nothing', async (scene) => {
     await scene.fill(1);
     const headers = { 'x-queen-tenant': '11111111-1111-4111-8111-111111111111' };
     const path = `/api/v1/pop/queue/${scene.queue}`;
-    expect((await scene.client.request('GET', path, { headers })).status).toBe(200);
+    expectError(await scene.client.request('GET', path, { headers }), 400);
+    expect((await scene.client.request('GET', path)).status).toBe(200);
   }),
 ];
 

@@ -69,6 +69,7 @@ function useCluster(size: number): () => Scene {
       JWT_ENABLED: 'true',
       JWT_SECRET,
       JWT_TENANT_CLAIM: 'tenant',
+      JWT_TENANT_REQUIRED: 'false',
       QUEEN_RAFT_DISK_HIGH_PCT: String(watermarkPercent()),
     };
     const cluster = await MemberCluster.found({ size, environment });

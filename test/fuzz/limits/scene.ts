@@ -17,6 +17,7 @@ export const SCENE_ENVIRONMENT = {
   JWT_ENABLED: 'true',
   JWT_SECRET,
   JWT_TENANT_CLAIM: 'tenant',
+  JWT_TENANT_REQUIRED: 'false',
   QUEEN_ENCRYPTION_KEY: '07'.repeat(32),
   QUEEN_EPHEMERAL_RATE: '0',
 } as const;

@@ -18,6 +18,7 @@ async function small(tenant?: string, mode = 'ordered', more = {}) {
     JWT_ENABLED: true,
     JWT_SECRET,
     JWT_TENANT_CLAIM: 'tenant',
+    JWT_TENANT_REQUIRED: 'false',
     QUEEN_STATE_MAX_BYTES: BUDGET,
   };
   const token = tokenOf({ tenant });

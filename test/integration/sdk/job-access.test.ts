@@ -9,7 +9,12 @@ const GRANTS = ['q'];
 
 /** A broker with authentication. `connect` gives a client of the tenant `acme`. */
 async function secured() {
-  const jwt = { JWT_ENABLED: true, JWT_SECRET, JWT_TENANT_CLAIM: 'tenant' };
+  const jwt = {
+    JWT_ENABLED: true,
+    JWT_SECRET,
+    JWT_TENANT_CLAIM: 'tenant',
+    JWT_TENANT_REQUIRED: 'false',
+  };
   const broker = await createTestFollower({
     env: { ...jwt, QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) },
   });

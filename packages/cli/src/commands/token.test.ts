@@ -50,7 +50,7 @@ test('a token follows the settings of the broker', async () => {
 });
 
 test('where tenants are required, a token without one is a cluster admin or is refused', async () => {
-  const env = { JWT_SECRET, JWT_TENANT_CLAIM: 'org', JWT_TENANT_REQUIRED: 'true' };
+  const env = { JWT_SECRET, JWT_TENANT_CLAIM: 'org' };
   expect((await (await token('-r admin', env)).verify()).payload.role).toBe('cluster-admin');
   expect((await (await token('-r admin -t acme', env)).verify()).payload.role).toBe('admin');
   expect((await token('-r read-only', env)).error).toContain('add --tenant');

@@ -2,6 +2,7 @@
 // with this environment accepts the token. The secret has no option: arguments show in process lists.
 
 import { readFileSync } from 'node:fs';
+import { DEFAULT_TENANT } from '@queen-ts/client';
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { durationOf } from '../conventions/values.ts';
@@ -63,8 +64,12 @@ async function mint(
     fail('JWT_ALGORITHM must be HS256, HS384, HS512 or auto: other tokens come from their issuer');
   }
   const roleName = setting(ROLE_VARIABLES[role]) ?? role;
-  const needsTenant = tenant === undefined && TRUE.test(setting('JWT_TENANT_REQUIRED') ?? '');
-  if (needsTenant && role !== 'admin') fail('JWT_TENANT_REQUIRED is on: add --tenant');
+  const hasTenants = setting('JWT_TENANT_CLAIM') !== undefined;
+  const needsTenant =
+    tenant === undefined && TRUE.test(setting('JWT_TENANT_REQUIRED') ?? String(hasTenants));
+  if (needsTenant && role !== 'admin') {
+    fail(`this broker has tenants: add --tenant, which is ${DEFAULT_TENANT} for the default one`);
+  }
   const clusterAdminName = setting('JWT_ROLE_CLUSTER_ADMIN') ?? 'cluster-admin';
   const audience = setting('JWT_AUDIENCE');
   const iat = Math.floor(Date.now() / 1000);

@@ -177,8 +177,9 @@ function readAudienceClaim(environment: Environment): string {
 }
 
 function isTenantRequired(environment: Environment): boolean {
-  const isRequired = readBoolean(environment, 'JWT_TENANT_REQUIRED', false);
-  if (isRequired && readText(environment, 'JWT_TENANT_CLAIM') === undefined) {
+  const hasClaim = readText(environment, 'JWT_TENANT_CLAIM') !== undefined;
+  const isRequired = readBoolean(environment, 'JWT_TENANT_REQUIRED', hasClaim);
+  if (isRequired && !hasClaim) {
     throw new ConfigError('JWT_TENANT_REQUIRED needs JWT_TENANT_CLAIM, the name of the claim');
   }
   return isRequired;

@@ -3,11 +3,12 @@
 import { SignJWT } from 'jose';
 import type { JWTHeaderParameters } from 'jose';
 
-/** The environment of a node with HS256 authentication and tenants. */
+/** The environment of a node with HS256 authentication and tenants, which also accepts tokens without a tenant. */
 export const JWT_ENV = {
   JWT_ENABLED: 'true',
   JWT_SECRET: 'a-secret-for-tests-0123456789abcdef',
   JWT_TENANT_CLAIM: 'tenant',
+  JWT_TENANT_REQUIRED: 'false',
 } as const;
 
 type Key = Parameters<SignJWT['sign']>[0];

@@ -8,7 +8,7 @@ import { checkedHandler } from './checked-handler.ts';
 import { pathSegment, rawSegment } from '../../http/request/target.ts';
 import type { AccessControl } from '../../security/auth/access-control.ts';
 import { principalOf, setPrincipal } from '../../http/request/principal.ts';
-import { withHeaderTenant } from '../../security/auth/tenant-header.ts';
+import { refuseHeaderTenant, withHeaderTenant } from '../../security/auth/tenant-header.ts';
 import { scopedHandler, scopedHotHandler } from '../tenancy/scoped-handler.ts';
 import { withinShares } from '../tenancy/within-shares.ts';
 import type { AppContext, Handler, HotRouteRecord, Route, RouteRecord } from '../route.ts';
@@ -26,9 +26,11 @@ export function bindHotRoutes(records: readonly HotRouteRecord[], edge: HotEdge)
 
 function checkedRoute(record: RouteRecord, edge: HotEdge, scoped: Handler): Route {
   const handler = withinShares(record, edge, checkedHandler(record, edge, scoped));
-  if (edge.config.trustsTenantHeader !== true) return routeOf(record, handler);
+  const isTrusted = edge.config.trustsTenantHeader === true;
+  if (!isTrusted && record.role === 'public') return routeOf(record, handler);
   return routeOf(record, (exchange) => {
-    setPrincipal(exchange, withHeaderTenant(exchange, principalOf(exchange)));
+    if (isTrusted) setPrincipal(exchange, withHeaderTenant(exchange, principalOf(exchange)));
+    else refuseHeaderTenant(exchange, principalOf(exchange));
     return handler(exchange);
   });
 }

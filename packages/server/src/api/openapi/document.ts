@@ -67,7 +67,7 @@ const TENANT_HEADER: ParameterObject = {
   in: 'header',
   required: false,
   description:
-    'The tenant, set by a trusted proxy. Ignored without `QUEEN_TENANCY_HEADER`. If the token names ' +
+    'The tenant, set by a trusted proxy. Refused without `QUEEN_TENANCY_HEADER`. If the token names ' +
     'a tenant, the two must agree.',
   schema: { type: 'string', format: 'uuid' },
 };

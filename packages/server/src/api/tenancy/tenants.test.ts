@@ -186,10 +186,15 @@ describe('the header x-queen-tenant', () => {
     }
   });
 
-  test('has no effect unless it is turned on, which needs a trusted proxy', async () => {
+  test('is refused unless it is turned on, which needs a trusted proxy', async () => {
     await using broker = await createTestBroker();
-    await broker.fetch('/api/v1/push', { ...push, ...as(TENANT) });
-    expect((await broker.fetch('/api/v1/resources/queues/q')).status).toBe(200);
+    const refused = await broker.fetch('/api/v1/push', { ...push, ...as(TENANT) });
+    expect(refused.status).toBe(400);
+    expect(await refused.text()).toContain('QUEEN_TENANCY_HEADER=true');
+    expect((await broker.fetch('/api/v1/resources/queues/q')).status).toBe(404);
+    expect((await broker.fetch('/health', as(TENANT))).status).toBe(200);
+    const own = await broker.fetch('/api/v1/push', { ...push, ...as(DEFAULT_TENANT) });
+    expect(own.status).toBe(201);
     await expect(createTestBroker({ env: { QUEEN_TENANCY_HEADER: 'true' } })).rejects.toThrow(
       /QUEEN_KV_TRUSTED_PROXY=true/,
     );

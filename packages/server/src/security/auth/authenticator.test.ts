@@ -135,8 +135,11 @@ describe('claims', () => {
     expect(await setUp({ JWT_TENANT_CLAIM: 'org.id' }).check(sign({ org }))).toBe('claims');
   });
 
-  test('with JWT_TENANT_REQUIRED only a cluster admin needs no tenant', async () => {
-    const { authenticator, check } = setUp({ JWT_TENANT_REQUIRED: 'true' });
+  test('with JWT_TENANT_CLAIM only a cluster admin needs no tenant', async () => {
+    const { authenticator, check } = setUp({ JWT_TENANT_REQUIRED: undefined });
+    expect(await check(sign({ role: 'admin', tenant_id: 'acme' }))).toBe('claims');
+    const ofDefault = await authenticator.identify(await sign({ tenant: DEFAULT_TENANT }));
+    expect(ofDefault.principal.tenant).toBe(DEFAULT_TENANT);
     expect(await check(sign({ role: 'admin' }))).toBe('claims');
     expect(await check(sign({ role: 'admin', tenant: 'acme' }))).toBe('ok');
     const rolesOf = async (claims) => (await authenticator.identify(await sign(claims))).roles;

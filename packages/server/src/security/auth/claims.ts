@@ -36,7 +36,10 @@ export function readIdentity(claims: Claims, settings: JwtSettings): Identity {
   const names = new Set(roleClaims.flatMap((name) => roleNamesIn(name, claim(name))));
   if (clusterAdminName !== undefined && tenant === undefined) {
     if (!names.has(clusterAdminName)) {
-      throw new AccessError('claims', `the token needs the tenant claim "${tenantClaim}"`);
+      throw new AccessError(
+        'claims',
+        `the token needs the tenant claim "${tenantClaim}", which is ${DEFAULT_TENANT} for the default tenant, or the role "${clusterAdminName}"`,
+      );
     }
     names.add(roleNames.admin);
   }

@@ -70,7 +70,7 @@ test.each([
 test("Keycloak's client roles and Auth0's organizations", async () => {
   const clientRoles = { JWT_ROLES_ARRAY_CLAIM: 'resource_access.queen.roles' };
   expect((await identify('Keycloak', KEYCLOAK, clientRoles)).roles).toEqual(['read-only']);
-  const tenants = { JWT_TENANT_CLAIM: 'org_id', JWT_TENANT_REQUIRED: 'true' };
+  const tenants = { JWT_TENANT_CLAIM: 'org_id' };
   const member = await identify('Auth0', { ...AUTH0, org_id: 'org_1' }, tenants);
   expect(member.principal.tenant).toBe('org_1');
   await expect(identify('Auth0', AUTH0, tenants)).rejects.toMatchObject({ reason: 'claims' });

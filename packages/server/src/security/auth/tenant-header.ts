@@ -1,6 +1,6 @@
 // The tenant that a trusted proxy names in `x-queen-tenant` (wire contract §0.7).
 
-import { BrokerError, isUuidText } from '@queen-ts/protocol';
+import { BrokerError, isUuidText, parseTenant } from '@queen-ts/protocol';
 import { requestHeader } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import type { Principal } from '../../http/request/principal.ts';
@@ -22,4 +22,14 @@ export function withHeaderTenant(exchange: Exchange, principal: Principal): Prin
     throw new BrokerError('forbidden', 'x-queen-tenant differs from the tenant of the token');
   }
   return { ...principal, tenant };
+}
+
+/** For a node that does not trust the header. Throws `bad_request` if it names another tenant than the caller's. */
+export function refuseHeaderTenant(exchange: Exchange, { tenant }: Principal): void {
+  const header = requestHeader(exchange, 'x-queen-tenant');
+  if (header === undefined || parseTenant(header) === tenant) return;
+  throw new BrokerError(
+    'bad_request',
+    'this node does not take the tenant from x-queen-tenant: remove the header, or set QUEEN_TENANCY_HEADER=true behind a trusted proxy',
+  );
 }
