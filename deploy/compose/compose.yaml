@@ -31,6 +31,8 @@ x-environment:
   # Without a token in `.env`, the first node to start writes a random one to this file.
   QUEEN_RAFT_TOKEN: ${QUEEN_RAFT_TOKEN:-}
   SHARED_TOKEN_FILE: /shared/raft-token
+  # The same for the token that Prometheus needs with jwt.yaml. Its user can read no other file there.
+  SHARED_METRICS_TOKEN_FILE: /shared/metrics-token
 
 services:
   queen-1:
@@ -67,6 +69,7 @@ services:
       - ../monitoring/prometheus.yaml:/etc/prometheus/prometheus.yaml:ro
       - ../helm/queen-ts/files/alerts.yaml:/etc/prometheus/alerts.yaml:ro
       - prometheus:/prometheus
+      - shared:/shared:ro
   grafana:
     profiles: [monitoring]
     image: grafana/grafana:12.1.0

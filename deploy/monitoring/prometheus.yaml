@@ -6,6 +6,8 @@ rule_files: [alerts.yaml]
 scrape_configs:
   - job_name: queen
     metrics_path: /metrics/prometheus
+    # The nodes write it at their first start.
+    authorization: { credentials_file: /shared/metrics-token }
     # With tls.yaml, add `scheme: https` and a `tls_config` that trusts the CA.
     static_configs:
       - targets: ['queen-1:6632', 'queen-2:6632', 'queen-3:6632']

@@ -142,7 +142,10 @@ describe.runIf(USES_PROMTOOL)('promtool', () => {
       join(folder, 'alerts.yaml'),
       JSON.stringify({ groups: [{ name: 'all', rules }] }),
     );
-    writeFileSync(join(folder, 'prometheus.yaml'), read('deploy/monitoring/prometheus.yaml'));
+    const token = /SHARED_METRICS_TOKEN_FILE: (.*)/.exec(read('deploy/compose/compose.yaml'))![1]!;
+    writeFileSync(join(folder, 'token'), 'secret');
+    const config = read('deploy/monitoring/prometheus.yaml').replace(token, 'token');
+    writeFileSync(join(folder, 'prometheus.yaml'), config);
     const { status, output } = promtool(['check', 'config', join(folder, 'prometheus.yaml')]);
     expect([status, output]).toEqual([0, expect.stringContaining(`${rules.length} rules found`)]);
   });

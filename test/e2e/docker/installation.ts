@@ -50,7 +50,7 @@ export async function image(project: Project): Promise<string> {
 export async function asWritten(project: Project): Promise<string> {
   const token = async (): Promise<string> => {
     await project.compose('up', '-d', '--wait');
-    return project.compose('exec', '-T', 'queen-1', 'sh', '-c', 'cat /shared/* || printenv');
+    return project.compose('exec', '-T', 'queen-1', 'sh', '-c', 'cat /shared/*');
   };
   const first = await token();
   const pushed = await pushSome(project);
@@ -92,6 +92,13 @@ export async function secured(project: Project): Promise<string> {
     await client.queue('q').push({ data: node });
     assert.notEqual((await project.get(node, '/health'))?.ok, true, 'plain HTTP is served');
   }
+  const scrape = `const url = 'https://localhost:6632/metrics/prometheus';
+    const authorization = 'Bearer ' + fs.readFileSync('/shared/metrics-token');
+    for (const headers of [{}, { authorization }]) console.log((await fetch(url, { headers })).status);
+    console.log(await fs.promises.readFile('/shared/raft-token').catch(({ code }) => code))`;
+  const asPrometheus = ['-T', '--user=nobody', '--env=NODE_EXTRA_CA_CERTS=/run/secrets/ca.crt'];
+  const scraped = await project.compose('exec', ...asPrometheus, 'queen-2', 'node', '-e', scrape);
+  assert.equal(scraped, '401\n200\nEACCES');
   const connection = ['--url', 'https://localhost:6632', '--ca', '/run/secrets/ca.crt'];
   await project.cli(1, 'cluster', 'status', ...connection, '--token', bearerToken);
   const handshake = `tls.connect(7400, 'queen-2', { rejectUnauthorized: false }, function () {
@@ -101,5 +108,11 @@ export async function secured(project: Project): Promise<string> {
   const names = await project.compose('exec', '-T', 'queen-1', 'node', '-e', handshake);
   assert.equal(names, 'DNS:queen-ts-members');
   await project.assertNoneCrashed();
-  return 'every node refuses plain HTTP and a missing token';
+
+  await project.configure({});
+  await assert.rejects(
+    project.compose('run', '--rm', '-T', 'queen-1'),
+    /served with authentication/,
+  );
+  return 'every node refuses plain HTTP, a missing token, and a start without jwt.yaml';
 }

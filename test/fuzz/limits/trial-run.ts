@@ -17,6 +17,7 @@ const SETTLE_DEADLINE_MS = 120_000;
 
 const ENVIRONMENT = {
   ...SCENE_ENVIRONMENT,
+  QUEEN_METRICS_TOKEN: 'scraper',
   JWT_SKIP_PATHS: '/api/v1/raft/status,/api/v1/system/backup',
   QUEEN_RAFT_DURABLE_EVERY_BYTES: '65536',
   QUEEN_RAFT_PURGE_HOLD_S: '0',
@@ -210,7 +211,9 @@ async function inventoryOf(client: HttpClient): Promise<string> {
 /** A new cluster raises its version only while every member is there. */
 async function untilEverythingIsServed(client: HttpClient): Promise<void> {
   await eventually('the newest cluster version', async () => {
-    const { text } = await client.request('GET', '/metrics/prometheus');
+    const { text } = await client.request('GET', '/metrics/prometheus', {
+      headers: { authorization: 'Bearer scraper' },
+    });
     return new RegExp(`^queen_cluster_version\\S* ${CLUSTER_VERSION_MAX}$`, 'm').test(text);
   });
 }

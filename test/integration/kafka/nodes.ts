@@ -44,6 +44,7 @@ export class KafkaNodes implements AsyncDisposable {
     const list = peers.map(({ id, raft }) => `${id}=127.0.0.1:${raft}/127.0.0.1:1`).join(',');
     const ports = peers.map(({ raft, kafka }) => ({ raft, kafka }));
     const started = new KafkaNodes((nodeId) => ({
+      QUEEN_METRICS_TOKEN: METRICS_TOKEN,
       QUEEN_KAFKA_EMBEDDED: true,
       QUEEN_KAFKA_ADDR: `127.0.0.1:${ports[nodeId - 1]!.kafka}`,
       QUEEN_KAFKA_GROUP_JOIN_DELAY_MS: 0,
@@ -102,11 +103,13 @@ export class KafkaNodes implements AsyncDisposable {
   }
 }
 
+const METRICS_TOKEN = 'scraper';
 const VERSION = 'queen_cluster_version';
 
 /** The value of one series, such as `name{label="value"}`; 0 if it is absent. */
 export async function metricOf({ url }: KafkaNode, series: string): Promise<number> {
-  const text = await (await fetch(`${url}/metrics/prometheus`)).text();
+  const headers = { authorization: `Bearer ${METRICS_TOKEN}` };
+  const text = await (await fetch(`${url}/metrics/prometheus`, { headers })).text();
   const line = text.split('\n').find((it) => it.startsWith(`${series} `));
   return Number(line?.slice(series.length) ?? 0);
 }

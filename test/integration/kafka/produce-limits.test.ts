@@ -12,7 +12,6 @@ let cluster: KafkaNodes;
 let node: KafkaNode;
 beforeAll(async () => {
   const env = {
-    JWT_SKIP_PATHS: '/metrics/prometheus',
     QUEEN_RAFT_ADMIT_MAX_MB: 1,
     QUEEN_KAFKA_INFLIGHT_BYTES: 2 ** 22,
   };

@@ -2,11 +2,12 @@
 // with this environment accepts the token. The secret has no option: arguments show in process lists.
 
 import { readFileSync } from 'node:fs';
-import { DEFAULT_TENANT } from '@queen-ts/client';
+
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { durationOf } from '../conventions/values.ts';
 import type { CliContext, CliHost } from '../host.ts';
+import { DEFAULT_TENANT } from './backup/offline.ts';
 
 /** Each role, and the variable that renames it. */
 const ROLE_VARIABLES = {

@@ -4,10 +4,7 @@ import { ROUTES } from './index.ts';
 
 /** Queen MQ's access levels by `METHOD /path`. The first match wins; the rest is read-write. */
 const LEVELS = [
-  [
-    'public',
-    /^GET \/(health|health\/(live|writable)|metrics|metrics\/prometheus|docs|api\/v1\/openapi\.json)$/,
-  ],
+  ['public', /^GET \/(health|health\/(live|writable)|metrics|docs|api\/v1\/openapi\.json)$/],
   // These check the link token themselves.
   ['public', /^(GET \/link\/v1\/|POST \/link\/v1\/fence$)/],
   ['public', /^GET \/(auth\/me|api\/v1\/capabilities)$/],
@@ -28,6 +25,8 @@ const LEVELS = [
   ['read-only', /^POST \/api\/v1\/(fetch|fetch\/offsets|partitions\/changed|resources\/kv\/list)$/],
   ['read-only', /^POST \/(api\/v1\/consumer-groups\/positions|streams\/v1\/state\/get)$/],
   ['read-only', /^(GET \/api\/v1\/jobs|POST \/api\/v1\/jobs\/read$)/],
+  // Public in Queen MQ. Its labels name tenants, queues and groups.
+  ['read-only', /^GET \/metrics\/prometheus$/],
   ['write-only', /^POST \/api\/v1\/jobs$/],
   ['write-only', /^POST \/api\/v1\/(push|push\/delayed|push\/conditional|timers|ephemeral\/push)$/],
 ] as const;

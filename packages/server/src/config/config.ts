@@ -53,6 +53,8 @@ export interface AccessSettings extends BrowserSettings {
   readonly jwt?: JwtSettings | undefined;
   /** Opens the routes of keys without a JWT. */
   readonly cpToken?: string | undefined;
+  /** A bearer token that opens the Prometheus metrics, and nothing else. */
+  readonly metricsToken?: string | undefined;
 }
 
 /** Default of `QUEEN_METRICS_MAX_SERIES`. */
@@ -246,6 +248,7 @@ function readNode(
     jwt: readJwt(environment),
     isJwtStated: isJwtStated(environment),
     cpToken: readText(environment, 'QUEEN_PROXY_CP_TOKEN'),
+    metricsToken: readText(environment, 'QUEEN_METRICS_TOKEN'),
     ...readBrowserSettings(environment),
     ...readEncryption(environment),
     ...readTls(environment, cluster !== undefined),

@@ -62,7 +62,6 @@ test('a secret that is given as a file is not reported', () => {
   expect(settingsWithoutEffect({ ...ON, JWT_SECRET_FILE: 'secret' })).toEqual([]);
 });
 
-test('an empty JWT_SKIP_PATHS clears the default', () => {
-  expect(readConfig(HS).jwt!.skipPaths).toContain('/health');
-  expect(readConfig({ ...HS, JWT_SKIP_PATHS: '' }).jwt!.skipPaths).toEqual([]);
+test('no path is skipped by default', () => {
+  expect(readConfig(HS).jwt!.skipPaths).toEqual([]);
 });

@@ -64,7 +64,6 @@ const ALGORITHMS = new Map<string, readonly string[]>([
 ]);
 
 const RSA_BITS_MIN = 2048;
-const SKIP_PATHS_DEFAULT = ['/health', '/metrics/prometheus', '/metrics', '/'];
 
 /** Each of them shows that authentication was meant. */
 const KEY_VARIABLES = [
@@ -268,8 +267,7 @@ function readJwks(environment: Environment): JwksSettings | undefined {
 
 function readSkipPaths(environment: Environment): readonly string[] {
   const name = 'JWT_SKIP_PATHS';
-  const text = readText(environment, name);
-  if (text === undefined) return environment[name] === undefined ? SKIP_PATHS_DEFAULT : [];
+  const text = readText(environment, name) ?? '';
   const paths = text.split(/[\s,]+/).filter((path) => path !== '');
   const bad = paths.find((path) => !/^\/[^*?#]*$/.test(path));
   if (bad !== undefined) {

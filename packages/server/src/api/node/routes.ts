@@ -147,7 +147,8 @@ const ROUTES: readonly RouteRecord[] = [
   {
     method: 'GET',
     path: '/metrics/prometheus',
-    role: 'public',
+    // Labels name the tenants, queues and groups.
+    role: 'read-only',
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'prometheus',

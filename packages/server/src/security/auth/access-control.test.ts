@@ -164,7 +164,7 @@ test('refusals are counted, and no token or key is in a log, a response or a met
     const { text, headers } = await call(token, `DELETE resources/queues/q?${misplaced}`);
     seen.push(text, ...headers.values());
   }
-  const { text: metrics } = await call({}, 'GET /metrics/prometheus');
+  const { text: metrics } = await call(ANA, 'GET /metrics/prometheus');
   expect(metrics.match(/^queen_auth_refused_total.*/gm)).toEqual(
     ['role', 'expired', 'signature', 'malformed'].map(
       (reason) => `queen_auth_refused_total{reason="${reason}"} 1`,
@@ -224,4 +224,31 @@ test('a skipped route needs no token and no role, but a token that is sent count
   expect(await push(await bearer({ sub: 'eve' }))).toBe(201);
   expect(await push(await bearer({ sub: 'eve', exp: 1 }))).toBe(401);
   expect((await pop()).map((it) => it.producerSub)).toEqual([null, 'eve']);
+});
+
+describe('the Prometheus metrics', () => {
+  const SCRAPE = 'GET /metrics/prometheus';
+
+  test('need a token for the whole cluster', async () => {
+    const { call } = await start();
+    const statusOf = async (claims) => (await call(await bearer(claims), SCRAPE)).status;
+    expect((await call({}, SCRAPE)).status).toBe(401);
+    expect(await statusOf({ role: 'admin', tenant: 'acme' })).toBe(403);
+    expect(await statusOf({ role: 'admin', queues: ['q'] })).toBe(403);
+    expect(await statusOf({ role: 'read-only' })).toBe(200);
+  });
+
+  test('take QUEEN_METRICS_TOKEN, which opens nothing else', async () => {
+    const { call } = await start({ QUEEN_METRICS_TOKEN: 'scraper' });
+    expect((await call({ authorization: 'Bearer scraper' }, SCRAPE)).status).toBe(200);
+    expect((await call({ authorization: 'Bearer scrape' }, SCRAPE)).status).toBe(401);
+    expect((await call({}, SCRAPE)).status).toBe(401);
+    expect((await call(BOB, SCRAPE)).status).toBe(200);
+    expect((await call({ authorization: 'Bearer scraper' }, 'GET dlq')).status).toBe(401);
+  });
+
+  test('are open if JWT_SKIP_PATHS names them', async () => {
+    const { call } = await start({ JWT_SKIP_PATHS: '/metrics/prometheus' });
+    expect((await call({}, SCRAPE)).status).toBe(200);
+  });
 });

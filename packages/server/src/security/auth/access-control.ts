@@ -153,13 +153,23 @@ export class AccessControl {
         return serve(exchange, verified);
       });
     };
-    const { cpToken } = this.#settings;
+    return this.#withSecrets(withBearer, (exchange) => run(exchange, handler), record);
+  }
+
+  /** Lets a shared secret stand for a token, on the routes that have one. */
+  #withSecrets(withBearer: Handler, handler: Handler, record: RouteFacts | undefined): Handler {
+    const { cpToken, metricsToken } = this.#settings;
+    if (metricsToken !== undefined && record?.path === '/metrics/prometheus') {
+      return (exchange) => {
+        const sent = credentialOf(exchange)?.replace(/^bearer\s+/i, '') ?? '';
+        return isSame(sent, metricsToken) ? handler(exchange) : withBearer(exchange);
+      };
+    }
     if (cpToken === undefined || record?.path.startsWith('/api/cp/') !== true) return withBearer;
     return (exchange) => {
       const sent = requestHeader(exchange, 'x-queen-cp-token');
       if (sent === undefined) return withBearer(exchange);
-      if (timingSafeEqual(hash('sha256', sent, 'buffer'), hash('sha256', cpToken, 'buffer')))
-        return run(exchange, handler);
+      if (isSame(sent, cpToken)) return handler(exchange);
       throw this.#count(new AccessError('cp_token'));
     };
   }
@@ -168,6 +178,10 @@ export class AccessControl {
     this.countRefusals(error.reason, 1);
     return error;
   }
+}
+
+function isSame(sent: string, secret: string): boolean {
+  return timingSafeEqual(hash('sha256', sent, 'buffer'), hash('sha256', secret, 'buffer'));
 }
 
 function credentialOf(exchange: Exchange): string | undefined {

@@ -14,13 +14,13 @@ export const SATISFIED_BY: Readonly<Record<TokenRole, readonly TokenRole[]>> = {
 
 /** Matched against `METHOD /path`; the first match wins. */
 const PATH_RULES: readonly (readonly [Role, RegExp])[] = [
-  ['public', /^\S+ \/(|health|metrics|metrics\/prometheus|auth\/(me|login|logout))$/],
+  ['public', /^\S+ \/(|health|metrics|auth\/(me|login|logout))$/],
   ['public', /^\S+ \/(assets\/|favicon)/],
   ['admin', /^\S+ \/(internal|api\/v1\/system)\//],
   ['admin', /^\S+ \/api\/v1\/(stats\/refresh|resources\/(tenant|quota))$/],
   ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$)/],
   ['admin', /^(?!GET )\S+ \/api\/v1\/connectors/],
-  ['read-only', /^GET \/status$/],
+  ['read-only', /^GET \/(status|metrics\/prometheus)$/],
   ['read-only', /^GET \/api\/v1\/(status|analytics|resources\/|messages|consumer-groups|dlq)/],
   ['read-only', /^GET \/api\/v1\/(traces|kv|timers|connectors|ephemeral\/queues)/],
   ['read-only', /^POST \/api\/v1\/(fetch|fetch\/offsets|partitions\/changed|resources\/kv\/list)$/],
