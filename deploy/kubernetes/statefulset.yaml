@@ -65,6 +65,20 @@ spec:
                 secretKeyRef:
                   name: queen-ts
                   key: raft-token
+            - name: JWT_ENABLED
+              value: 'true'
+            - name: JWT_SECRET
+              valueFrom:
+                secretKeyRef:
+                  name: queen-ts-jwt
+                  key: secret
+            # For Prometheus.
+            - name: QUEEN_METRICS_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: queen-ts-metrics
+                  key: token
+                  optional: true
           # Loading the state of a million partitions takes seconds; a snapshot may take minutes.
           startupProbe:
             httpGet:

@@ -47,12 +47,22 @@ function fromCompose(feature: string): Container {
   return { env, files: node.secrets.map((name: string) => `/run/secrets/${name}`) };
 }
 
+/** JWT is part of the base. */
+function jwtOfBase(): Container {
+  const [{ env }] = parse(read('kubernetes/statefulset.yaml')).spec.template.spec.containers;
+  const entries = env
+    .filter(({ name }) => name.startsWith('JWT_'))
+    .map(({ name, value, valueFrom }) => [name, value ?? valueFrom.secretKeyRef.name.repeat(4)]);
+  return { env: Object.fromEntries(entries), files: [] };
+}
+
 function fromKustomize(feature: string): Container {
+  if (feature === 'jwt') return jwtOfBase();
   const { patches } = parse(read(`kubernetes/components/${feature}/kustomization.yaml`));
   const { containers, volumes } = parse(patches[0].patch).spec.template.spec;
   const [{ env, volumeMounts }] = containers;
   expect(volumeMounts[0].name).toBe(volumes[0].name);
-  const keys = feature === 'jwt' ? ['secret'] : ['tls.crt', 'tls.key', 'ca.crt'];
+  const keys = ['tls.crt', 'tls.key', 'ca.crt'];
   return {
     env: Object.fromEntries(env.map((it: Record<string, string>) => [it['name'], it['value']])),
     files: keys.map((name) => `${volumeMounts[0].mountPath}/${name}`),

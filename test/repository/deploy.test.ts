@@ -193,7 +193,7 @@ describe('the chart', () => {
   });
 
   it('writes large numbers of the environment without an exponent', () => {
-    expect(read('helm/queen-ts/templates/statefulset.yaml')).toContain('toJson $value');
+    expect(read('helm/queen-ts/templates/_helpers.tpl')).toContain('toJson $value');
   });
 
   it('runs both backups on one node, so that they can share a ReadWriteOnce claim', () => {

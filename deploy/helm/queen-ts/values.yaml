@@ -6,7 +6,7 @@ autoMembership:
   enabled: false
   # When one member grows to three, the second votes only once the third has arrived. Two voters stop if either does.
   waitForThird: false
-  # With JWT: Secret whose key `token` is an admin token, for the job that removes members. Rollbacks use it too.
+  # With a JWT key of your own: Secret whose key `token` is an admin token, for the job that removes members. Rollbacks use it too.
   existingSecret: ''
 
 image:
@@ -47,11 +47,18 @@ peerTls:
 
 # Authentication of clients. The other JWT variables go into `env`.
 jwt:
-  enabled: false
+  # Unset, it is on, but an upgrade that would lock out the clients of a running release is refused.
+  # `false` also needs `allowAnonymous`.
+  enabled: null
   algorithm: HS256
   # Secret with the key `secret` (HMAC) or `public-key` (PEM). Not needed with `jwksUrl`.
+  # Empty: `helm install` generates the secret <name>-jwt and keeps it. `helm template` generates none.
   existingSecret: ''
+  # This and a public key need `env.JWT_AUDIENCE`.
   jwksUrl: ''
+
+# With `jwt.enabled: false`: confirms that every pod that the network policy admits has full access.
+allowAnonymous: false
 
 # Encryption at rest.
 encryption:
@@ -92,7 +99,7 @@ backup:
   schedule: '0 3 * * *'
   # How many of the newest files stay.
   keep: 7
-  # Secret whose key `token` is an admin token. Needed with `jwt.enabled`.
+  # Secret whose key `token` is an admin token. Needed with a JWT key of your own.
   existingSecret: ''
   # A continuous backup, with or without the scheduled one. It uses the claim and the token above.
   continuous:
@@ -127,8 +134,10 @@ extraEnv: []
 
 networkPolicy:
   enabled: true
+  # Clients may connect from these namespaces and the release's own. Empty: with JWT from anywhere, else only from its own.
+  allowedNamespaces: []
 
-# Needs the Prometheus operator.
+# Needs the Prometheus operator. With JWT it sends the token in the secret <name>-metrics, which is generated like <name>-jwt.
 serviceMonitor:
   enabled: false
   # For the selector of your Prometheus. kube-prometheus-stack wants `release: <its release name>`.

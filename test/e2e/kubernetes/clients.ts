@@ -49,12 +49,25 @@ export async function startClients(image: string): Promise<void> {
   );
 }
 
+/** The prefix of a command that sends the admin token. */
+const asAdmin = ['env'];
+
+/** Gives all later commands an admin token, which a member prints as the chart's notes say. */
+export async function signIn(member: string): Promise<void> {
+  const token = await exec(member, 'queen-ts', 'token', '--role=admin', '--expires-in=1d');
+  asAdmin[1] = `QUEEN_TOKEN=${token.trim()}`;
+}
+
+/** Runs a command in the pod of the clients, with the token. */
+export const runAsAdmin = (...command: string[]) => exec(CLIENTS, ...asAdmin, ...command);
+
 /** Runs a command of in-pod.mjs. */
-export const runClient = (...args: string[]) => exec(CLIENTS, ...PROGRAM, ...args);
+export const runClient = (...args: string[]) => runAsAdmin(...PROGRAM, ...args);
 
 /** Pushes one message at a time through a service. */
 export function startPushes(service: string, queue: string) {
-  const args = ['-n', NAMESPACE, 'exec', '-i', CLIENTS, '--', ...PROGRAM, 'push', service, queue];
+  const command = [...asAdmin, ...PROGRAM, 'push', service, queue];
+  const args = ['-n', NAMESPACE, 'exec', '-i', CLIENTS, '--', ...command];
   const child = spawn('kubectl', args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const closed = once(child, 'close');
   const durationsMs: number[] = [];

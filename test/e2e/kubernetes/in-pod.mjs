@@ -4,15 +4,33 @@ import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const [command, ...args] = process.argv.slice(2);
-await { push, verify, kafka }[command](...args);
+const token = process.env.QUEEN_TOKEN;
+const headers = { authorization: `Bearer ${token}` };
+await { push, verify, kafka, membership, status }[command](...args);
 process.exit();
 
 async function post(host, route, body) {
-  const init = { method: 'POST', body: JSON.stringify(body), signal: AbortSignal.timeout(10_000) };
+  const init = {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(10_000),
+  };
   const response = await fetch(`http://${host}:6632/api/v1/${route}`, init);
   const result = await response.json();
   assert.ok(response.ok, result.error);
   return result;
+}
+
+async function membership(host) {
+  const response = await fetch(`http://${host}:6632/api/v1/system/raft/membership`, { headers });
+  process.stdout.write(await response.text());
+}
+
+/** Prints the status of a GET with this token, or with none. */
+async function status(url, bearer) {
+  const response = await fetch(url, { headers: bearer && { authorization: `Bearer ${bearer}` } });
+  process.stdout.write(String(response.status));
 }
 
 /** Pushes 0, 1, 2, … until its input ends, and prints the milliseconds of each, retries included. */
@@ -49,7 +67,8 @@ async function verify(counts, ...hosts) {
 /** Writes to partitions that all members lead, reads them in a group, and prints the advertised hosts. */
 async function kafka(host) {
   const { Kafka } = (await import('kafkajs')).default;
-  const client = new Kafka({ brokers: [`${host}:9092`], logLevel: 0 });
+  const sasl = { mechanism: 'plain', username: 'test', password: token };
+  const client = new Kafka({ brokers: [`${host}:9092`], logLevel: 0, sasl });
   const [admin, producer, consumer] = [
     client.admin(),
     client.producer(),

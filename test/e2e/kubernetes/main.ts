@@ -1,11 +1,11 @@
 // Installs the Helm chart into the cluster that KUBECONFIG names, and runs the scenarios under load. After each one,
-// every member must hold exactly the acknowledged messages, and the token must be the first one.
+// every member must hold exactly the acknowledged messages, and the secrets must be the first ones.
 
 import assert from 'node:assert/strict';
 import { NotInstalled } from '@queen-ts/bench/programs';
 import { readToolOptions } from '@queen-ts/bench/tool-options';
 import { chosenScenarios } from '../../support/scenario-choice.ts';
-import { startClients, startPushes } from './clients.ts';
+import { signIn, startClients, startPushes } from './clients.ts';
 import { kubectl, NAMESPACE } from './namespace.ts';
 import { OUTAGES } from './outages.ts';
 import { Release } from './release.ts';
@@ -46,19 +46,26 @@ try {
     `--from-literal=link-token=${crypto.randomUUID()}`,
   );
   const values = ['kafka.enabled=true', 'standby.existingSecret=link', options.set ?? []].flat();
+  // The chart of 0.6.0 generates no JWT secret.
+  if (options.from !== undefined) {
+    const secret = `--from-literal=secret=${crypto.randomUUID()}`;
+    await kubectl('create', 'secret', 'generic', 'queen-ts-jwt', secret);
+    values.push('jwt.enabled=true', 'jwt.existingSecret=queen-ts-jwt');
+  }
   await Promise.all([
     startClients(options.image),
     release.install(values, options.from, options.fromImage),
   ]);
   let skipped = 0;
-  const token = await release.token();
+  await signIn(`${release.name}-0`);
+  const secrets = await release.secrets();
   for (step of options.names) {
     await runScenario(step).catch((error) => {
       if (!(error instanceof NotInstalled)) throw error;
       process.stdout.write(`SKIP ${step}: ${error.message}\n`);
       skipped += 1;
     });
-    assert.ok((await release.token()) === token, 'the cluster token changed');
+    assert.ok((await release.secrets()) === secrets, 'a secret changed');
   }
   await kubectl('delete', 'namespace', NAMESPACE, '--wait=false');
   process.stdout.write(`${options.names.length - skipped} passed, 0 failed, ${skipped} skipped\n`);

@@ -133,6 +133,7 @@ async function standby(source: Release): Promise<void> {
   const other = new Release('queen-ts-standby', source.image);
   await other.install([
     'standby.existingSecret=link',
+    `jwt.existingSecret=${source.name}-jwt`,
     `standby.source={http://${source.name}:6632}`,
   ]);
   await pushSome(source, 'copied');

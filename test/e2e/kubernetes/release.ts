@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { CLIENTS, runClient } from './clients.ts';
-import { exec, get, helm, kubectl, until } from './namespace.ts';
+import { runAsAdmin, runClient } from './clients.ts';
+import { get, helm, kubectl, until } from './namespace.ts';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 
@@ -47,7 +47,8 @@ export class Release {
       '--reuse-values',
       ...imageValues(this.image),
       '--set',
-      values,
+      // An earlier chart had to be told of the secret that this one finds by its name.
+      `jwt.existingSecret=,${values}`,
       ...flags,
     );
   }
@@ -99,13 +100,15 @@ export class Release {
     await kubectl('delete', 'pod', `${this.name}-${ordinal}`);
   }
 
-  async token(): Promise<string> {
-    return (await get('secret', this.name)).data['raft-token'];
+  /** The generated secrets that must outlive every scenario. */
+  async secrets(): Promise<string> {
+    const { items } = await get('secret', this.name, `${this.name}-jwt`);
+    return JSON.stringify(items.map(({ data }) => data));
   }
 
   /** Runs the command line against the client service; resolves with its standard output. */
   cli(...args: string[]): Promise<string> {
-    return exec(CLIENTS, 'queen-ts', ...args, '--url', `http://${this.name}:6632`);
+    return runAsAdmin('queen-ts', ...args, '--url', `http://${this.name}:6632`);
   }
 
   /** Adds the node of a pod, and waits until it votes. */
@@ -123,8 +126,7 @@ export class Release {
   }
 
   async membership() {
-    const script = `fetch('http://${this.name}:6632/api/v1/system/raft/membership').then((it) => it.text()).then(console.log)`;
-    return JSON.parse(await exec(CLIENTS, 'node', '-e', script)).membership;
+    return JSON.parse(await runClient('membership', this.name)).membership;
   }
 
   /** Fails unless the nodes of all pods vote, have never crashed, and have exactly the acknowledged messages. */

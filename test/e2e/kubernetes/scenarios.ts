@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
+import { checkAccess, rollWithoutSetting } from './access.ts';
 import { runClient } from './clients.ts';
 import { apply, get, helm, helmWithValues, kubectl, NAMESPACE, until } from './namespace.ts';
 import { OUTAGES } from './outages.ts';
@@ -23,6 +24,8 @@ type Scenario = (release: Release, pushed: () => Promise<void>) => Promise<unkno
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   install: checkInstallation,
   upgrade: (release) => release.upgrade('podAnnotations.revision=second'),
+  access: checkAccess,
+  'missing-setting': rollWithoutSetting,
   leader: async (release) =>
     kubectl('delete', 'pod', `${release.name}-${(await release.membership()).leader - 1}`),
   kafka,

@@ -98,3 +98,24 @@ helm.sh/chart: {{ include "queen-ts.labelValue" (printf "%s-%s" .Chart.Name .Cha
 {{- define "queen-ts.isGuarded" -}}
 {{- if ne (toString (.Values.rolloutGuard).enabled) "false" }}true{{ end -}}
 {{- end }}
+
+{{- /* The members' `env`, with each name once: `extraEnv` overrides `env`, and both override the chart. */ -}}
+{{- define "queen-ts.memberEnv" -}}
+{{- $extra := dict }}
+{{- range .Values.extraEnv }}{{ $_ := set $extra .name true }}{{ end }}
+{{- range include "queen-ts.env" . | fromYamlArray }}
+{{- if not (or (hasKey $extra .name) (hasKey ($.Values.env | default dict) .name)) }}
+{{ list . | toYaml }}
+{{- end }}
+{{- end }}
+{{- range $name, $value := .Values.env }}
+{{- if not (hasKey $extra $name) }}
+- name: {{ $name }}
+  {{- /* Quoted as it is, 268435456 of a values file would be "2.68435456e+08". */}}
+  value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+{{- end }}
+{{- end }}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}

@@ -3,8 +3,8 @@
 {{- if not .Values.backup.existingClaim }}
 {{- fail "backup.enabled needs backup.existingClaim, the volume claim that receives the files" }}
 {{- end }}
-{{- if and (.Values.jwt).enabled (not .Values.backup.existingSecret) }}
-{{- fail "with jwt.enabled, backup.existingSecret must name a secret whose key `token` is an admin token" }}
+{{- if and (include "queen-ts.hasOwnJwtKey" .) (not .Values.backup.existingSecret) }}
+{{- fail "with a JWT key of your own, backup.existingSecret must name a secret whose key `token` is an admin token" }}
 {{- end }}
 {{- $tls := (.Values.tls).existingSecret }}
 {{- $affinity := include "queen-ts.backupAffinity" . }}
@@ -42,6 +42,7 @@ spec:
                 - -ec
                 - |
                   [ ! -s /etc/queen-ts/tls/ca.crt ] || export QUEEN_CA=/etc/queen-ts/tls/ca.crt
+                  {{ include "queen-ts.signToken" "backup" }}
                   cd /backups
                   rm -f {{ $name }}-2*Z.backup*.partial
                   queen-ts backup create "{{ $name }}-$(date -u +%Y%m%dT%H%M%SZ).backup"
@@ -49,11 +50,7 @@ spec:
               env:
                 - name: QUEEN_URL
                   value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
-                {{- with .Values.backup.existingSecret }}
-                - name: QUEEN_TOKEN
-                  valueFrom:
-                    secretKeyRef: { name: {{ quote . }}, key: token }
-                {{- end }}
+                {{- include "queen-ts.adminEnv" (dict "root" . "secret" .Values.backup.existingSecret) | nindent 16 }}
               resources:
                 requests: { cpu: 100m, memory: 128Mi }
                 limits: { memory: 512Mi }

@@ -4,8 +4,8 @@
 {{- if not (ternary .Values.backup.existingClaim (or $own.s3Secret $own.serviceAccountName) (empty $own.target)) }}
 {{- fail "backup.continuous needs a target with its s3Secret or serviceAccountName, or else backup.existingClaim" }}
 {{- end }}
-{{- if and (.Values.jwt).enabled (not .Values.backup.existingSecret) }}
-{{- fail "with jwt.enabled, backup.existingSecret must name a secret whose key `token` is an admin token" }}
+{{- if and (include "queen-ts.hasOwnJwtKey" .) (not .Values.backup.existingSecret) }}
+{{- fail "with a JWT key of your own, backup.existingSecret must name a secret whose key `token` is an admin token" }}
 {{- end }}
 {{- $tls := (.Values.tls).existingSecret }}
 {{- $affinity := include "queen-ts.backupAffinity" . }}
@@ -45,17 +45,14 @@ spec:
             - -ec
             - |
               [ ! -s /etc/queen-ts/tls/ca.crt ] || export QUEEN_CA=/etc/queen-ts/tls/ca.crt
+              {{ include "queen-ts.signToken" "backup" }}
               exec queen-ts backup follow "$TARGET" --keep {{ $own.keep | default "7d" }} --full-every {{ $own.fullEvery | default "1d" }}
           env:
             - name: TARGET
               value: {{ $own.target | default "/backups/continuous" | quote }}
             - name: QUEEN_URL
               value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
-            {{- with .Values.backup.existingSecret }}
-            - name: QUEEN_TOKEN
-              valueFrom:
-                secretKeyRef: { name: {{ quote . }}, key: token }
-            {{- end }}
+            {{- include "queen-ts.adminEnv" (dict "root" . "secret" .Values.backup.existingSecret) | nindent 12 }}
           {{- with $own.s3Secret }}
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
           {{- end }}

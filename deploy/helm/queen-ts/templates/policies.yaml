@@ -33,6 +33,14 @@ spec:
         {{- if (.Values.kafka).enabled }}
         - port: kafka
         {{- end }}
+      {{- if or .Values.allowAnonymous .Values.networkPolicy.allowedNamespaces }}
+      from:
+        - podSelector: {}
+        {{- range .Values.networkPolicy.allowedNamespaces }}
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: {{ quote . }} }
+        {{- end }}
+      {{- end }}
     - from:
         - podSelector:
             matchLabels: {{- include "queen-ts.selector" . | nindent 14 }}
@@ -58,6 +66,10 @@ spec:
     - port: http
       path: /metrics/prometheus
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- if include "queen-ts.hasJwt" . }}
+      authorization:
+        credentials: { name: {{ include "queen-ts.name" . }}-metrics, key: token }
+      {{- end }}
       {{- if (.Values.tls).existingSecret }}
       scheme: https
       {{- with .Values.serviceMonitor.tlsConfig }}

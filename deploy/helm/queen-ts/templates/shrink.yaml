@@ -5,8 +5,8 @@
 {{- $count := len (splitList "," $peers) }}
 {{- $resizes := and (.Values.autoMembership).enabled $peers (ne $count (int .Values.replicas)) }}
 {{- $shrinks := and $resizes (gt $count (int .Values.replicas)) }}
-{{- if and $shrinks (.Values.jwt).enabled (not .Values.autoMembership.existingSecret) }}
-{{- fail "with jwt.enabled, autoMembership.existingSecret must name a secret whose key `token` is an admin token" }}
+{{- if and $shrinks (include "queen-ts.hasOwnJwtKey" .) (not .Values.autoMembership.existingSecret) }}
+{{- fail "with a JWT key of your own, autoMembership.existingSecret must name a secret whose key `token` is an admin token" }}
 {{- end }}
 {{- $tls := (.Values.tls).existingSecret }}
 # Sets the planned size, and removes members before their pods go. If it refuses, the upgrade or rollback stops, and the job's log says why.
@@ -38,6 +38,7 @@ spec:
               old=$(echo "$PEERS" | tr , ' ' | wc -w) new={{ int .Values.replicas }}
               [ "$old" -gt 0 ] && [ "$old" -ne "$new" ] || exit 0
               [ ! -s /etc/queen-ts/tls/ca.crt ] || export QUEEN_CA=/etc/queen-ts/tls/ca.crt
+              {{ include "queen-ts.signToken" "shrink" }}
               # Pods above the planned size do not join. A rollback that removes no pod must also work while the cluster is down.
               plan() { queen-ts kv put queen-cluster size "$1" --ttl 1h || echo 'The planned size was not set.'; }
               plan "$new"
@@ -49,11 +50,7 @@ spec:
                 configMapKeyRef: { name: {{ $name }}-peers, key: peers, optional: true }
             - name: QUEEN_URL
               value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
-            {{- with (.Values.autoMembership).existingSecret }}
-            - name: QUEEN_TOKEN
-              valueFrom:
-                secretKeyRef: { name: {{ quote . }}, key: token, optional: true }
-            {{- end }}
+            {{- include "queen-ts.adminEnv" (dict "root" . "secret" (.Values.autoMembership).existingSecret "optional" true) | nindent 12 }}
           resources:
             requests: { cpu: 50m, memory: 128Mi }
             limits: { memory: 256Mi }

@@ -1,3 +1,4 @@
+{{- include "queen-ts.checkAccess" . -}}
 {{- $certificates := include "queen-ts.certificates" . | fromYaml -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -46,24 +47,7 @@ spec:
               containerPort: 9092
             {{- end }}
           env:
-            {{- /* Each name once: `extraEnv` overrides `env`, and both override the chart. */}}
-            {{- $extra := dict }}
-            {{- range .Values.extraEnv }}{{ $_ := set $extra .name true }}{{ end }}
-            {{- range include "queen-ts.env" . | fromYamlArray }}
-            {{- if not (or (hasKey $extra .name) (hasKey ($.Values.env | default dict) .name)) }}
-            {{- list . | toYaml | nindent 12 }}
-            {{- end }}
-            {{- end }}
-            {{- range $name, $value := .Values.env }}
-            {{- if not (hasKey $extra $name) }}
-            - name: {{ $name }}
-              {{- /* Quoted as it is, 268435456 of a values file would be "2.68435456e+08". */}}
-              value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
-            {{- end }}
-            {{- end }}
-            {{- with .Values.extraEnv }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "queen-ts.memberEnv" . | trim | nindent 12 }}
           # Loading the state of a million partitions takes seconds; a snapshot may take minutes.
           startupProbe:
             httpGet:
