@@ -390,7 +390,7 @@ export { InputError } from './input/input-error.ts';
 export { messageWords } from './input/message-words.ts';
 export { NAME_ROW, NameTable } from './input/name-table.ts';
 export { nameBudgetError } from './input/names.ts';
-export { nearestName } from './input/nearest-name.ts';
+export { isMisspelling, nearestName } from './input/nearest-name.ts';
 export { NAME_FIELDS, nameWarning } from './input/odd-names.ts';
 export { QueryError, QueryReader } from './input/query.ts';
 export { KnownFields, reviewBody } from './input/review-body.ts';

@@ -308,6 +308,17 @@ describe('settings that this build does not have', () => {
     expect(reported.filter(isAccepted)).toEqual([]);
   });
 
+  test.each([
+    ['JWT_TENANT_CLAIMS', 'JWT_TENANT_CLAIM'],
+    ['JWT_ISUER', 'JWT_ISSUER'],
+    ['JWT_ENABLE', 'JWT_ENABLED'],
+    ['QUEEN_RAFT_DRI', 'QUEEN_RAFT_DIR'],
+  ])('%s stops the start, because %s would be missed', (name, meant) => {
+    expect(refusal({ [name]: 'x' })).toBe(
+      `${name} is no setting: rename it to ${meant}, or unset it`,
+    );
+  });
+
   test('tuning without effect and misspelt names are reported', () => {
     const environment = {
       PORT: '1',

@@ -2,6 +2,7 @@
 // where data lives, stops the start: running without it would be worse than not running. Any other
 // is reported once, so that nobody believes it has an effect.
 
+import { isMisspelling } from '@queen-ts/protocol';
 import { ConfigError } from './config-error.ts';
 import { readBoolean, readText, variableNames } from './environment.ts';
 import type { Environment } from './environment.ts';
@@ -101,6 +102,19 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   'QUEEN_LOG_JSON',
 ]);
 
+/** If one of these is misspelt, the node starts with less protection or on other data, and nothing else stops it. */
+const PROTECTIVE: readonly string[] = [
+  'JWT_ENABLED',
+  'JWT_ISSUER',
+  'JWT_AUDIENCE',
+  'JWT_TENANT_CLAIM',
+  ...TLS_VARIABLES,
+  'QUEEN_ENCRYPTION_FORBID_OFF',
+  'QUEEN_ERASE_WITHIN_S',
+  'QUEEN_RAFT_DIR',
+  'QUEEN_RAFT_MAX_CLUSTER_VERSION',
+];
+
 const PRODUCT_NAME = /^(QUEEN_|JWT_|POP_WAIT_|RETENTION_|PARTITION_CLEANUP_)/;
 /** Those of clients, which often share a shell with a broker. `QUEEN_TOKEN` is reported: it protects nothing. */
 const CLIENT_NAME = /^QUEEN_(URL|SERVER|CA|CONTEXT|CONFIG|CLIENT_LOG|SDK_POP_AUTOPILOT)$/;
@@ -119,6 +133,12 @@ export function refuseUnsupported(environment: Environment): void {
   }
   for (const [name, feature] of REFUSED_WHEN_ON) {
     if (readBoolean(environment, name, false)) throw notInThisBuild(name, feature);
+  }
+  const isSet = (name: string): boolean => readText(environment, name) !== undefined;
+  for (const name of settingsWithoutEffect(environment)) {
+    const meant = PROTECTIVE.find((known) => !isSet(known) && isMisspelling(name, known));
+    if (meant === undefined) continue;
+    throw new ConfigError(`${name} is no setting: rename it to ${meant}, or unset it`);
   }
 }
 
