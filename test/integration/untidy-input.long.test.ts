@@ -508,7 +508,11 @@ describe('variables as env files pass them', () => {
   });
 
   test('the cluster token keeps its quotes, as members of earlier releases do', () => {
-    const peers = { QUEEN_RAFT_REPLICATOR: 'raft', QUEEN_RAFT_PEERS: '"1=a:1/a:2"' };
+    const peers = {
+      QUEEN_BIND_ADDR: '127.0.0.1',
+      QUEEN_RAFT_REPLICATOR: 'raft',
+      QUEEN_RAFT_PEERS: '"1=a:1/a:2"',
+    };
     const { cluster } = readConfig({ ...peers, QUEEN_RAFT_TOKEN: '"0123456789abcdef"\r' });
     expect(cluster?.token).toBe('"0123456789abcdef"');
   });
