@@ -76,7 +76,7 @@ export interface BodyReviewer {
   readonly ignoresUnknownFields?: boolean;
   unknownField(field: SentField): void;
   repeatedField(field: SentField): void;
-  /** Follows an object with an unknown or repeated field. `has` tells which of its `known` names it has. */
+  /** Follows the body, and each object with an unknown or repeated field. `has` tells which of its `known` names it has. */
   endOfObject?(known: readonly string[], has: (name: string) => boolean): void;
   /** `name` is the value of the field `field`; it may be odd. */
   name(field: string, name: string): void;
@@ -213,7 +213,7 @@ class Walk {
       }
       at = scanner.nextMember(end);
     }
-    if (unusedCount > 0) {
+    if (unusedCount > 0 || this.#path.length === 0) {
       const { names } = fields;
       this.#reviewer.endOfObject?.(names, (name) => lastSeen[names.indexOf(name)] === start);
     }
