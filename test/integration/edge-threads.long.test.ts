@@ -260,6 +260,7 @@ test('a JWKS that one thread has fetched applies in every thread, also in a late
     JWT_ENABLED: 'true',
     JWT_ALGORITHM: 'EdDSA',
     JWT_AUDIENCE: '*',
+    JWT_SKIP_PATHS: '/metrics/prometheus',
     JWT_JWKS_URL: `http://127.0.0.1:${provider.address().port}/`,
   });
   await node.healthy();
