@@ -110,6 +110,11 @@ it('reading queues and a filtered group violate nothing @slow', async () => {
   expect(total('filteredGroupCreated')).toBeGreaterThan(0);
 });
 
+it('messages that fail after the ack of a later one become dead letters @slow', async () => {
+  const total = await runSeeds([642, 942, 2842]);
+  expect(total('overtakenFiled')).toBeGreaterThan(0);
+});
+
 it('links, grants and watchers violate nothing on any member', async () => {
   const total = await runSeeds([211, ...range(2)], 'entities');
   const expected = [

@@ -14,6 +14,11 @@ export const GROUP_MOVES_SEED = 407;
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
 export const MUTANT_SEEDS = [2, 27, 30, 54, 170];
 
+/** Whether the workers of a run ack later messages before earlier ones. */
+export function acksInParallel(seed: number): boolean {
+  return seed % 100 === 42;
+}
+
 /** The one short run of the profile `conversion`. */
 export const CONVERSION_SEED = 167;
 

@@ -8,6 +8,7 @@ import type { Cluster } from '../nodes/cluster.ts';
 import type { Process } from '../nodes/process.ts';
 import type { Dice } from '../world/dice.ts';
 import type { WorkloadProfile } from '../world/profile.ts';
+import { acksInParallel } from '../seeds.ts';
 import { leaseAckOperation } from './lease-ack.ts';
 import {
   ackOperation,
@@ -66,6 +67,7 @@ export class Client {
   readonly #isEntityLoad: boolean;
   readonly #knownPushes: Push[] = [];
   #claims: HeldClaim[] = [];
+  #lateAck: (() => void) | undefined;
   #target = 1;
   #isRetryingOnly = false;
   #isWaiting = false;
@@ -112,6 +114,9 @@ export class Client {
       return this.#push(open);
     }
     if (this.#isRetryingOnly) return this.#think();
+    const lateAck = this.#lateAck;
+    this.#lateAck = undefined;
+    if (lateAck !== undefined) return lateAck();
     if (this.#isReader) return this.#pop();
     if (!this.#hasActed) {
       this.#hasActed = true;
@@ -225,6 +230,8 @@ export class Client {
   #settle(): void {
     const claim = this.#dice.pick(this.#claims);
     const { messages } = claim;
+    if (messages.length > 1 && acksInParallel(this.#cluster.world.seed))
+      return this.#overtake(claim);
     if (this.#dice.chance(this.#workload.transactionRate)) return this.#transact(claim);
     if (this.#isEntityLoad && this.#dice.chance(0.5)) return this.#settleLease(claim);
     const count = this.#dice.chance(0.8) ? messages.length : this.#dice.between(1, messages.length);
@@ -237,14 +244,22 @@ export class Client {
       ] as const);
       return { message, status };
     });
-    // A worker that runs its batch in parallel acks a later message first. It acks the others some time later.
-    const isParallel = count > 1 && count < messages.length && claim.leaseId[3] % 2 === 0;
-    const operation = ackOperation(this.#cluster, claim, isParallel ? settled.slice(-1) : settled);
+    const operation = ackOperation(this.#cluster, claim, settled);
     this.#send(operation, (outcome) => {
       // A lost answer leaves the claim: the ack is repeated some time.
       if (outcome === undefined || count < messages.length) return;
       this.#claims = this.#claims.filter((other) => other !== claim);
     });
+  }
+
+  /** Completes the last message of a claim, and fails the first one next. */
+  #overtake(claim: HeldClaim): void {
+    const { messages } = claim;
+    const ack = (message: Settled['message'], status: Settled['status']) =>
+      ackOperation(this.#cluster, claim, [{ message, status }]);
+    this.#claims = this.#claims.filter((other) => other !== claim);
+    this.#lateAck = () => this.#send(ack(messages[0]!, 'failed'), () => {});
+    this.#send(ack(messages.at(-1)!, 'completed'), () => {});
   }
 
   #settleLease({ leaseId }: HeldClaim): void {

@@ -143,6 +143,12 @@ export function ackOperation(
   }));
   const { ledger, suite } = cluster.observer;
   let leaseCount = 0;
+  const lettersOf = (): ReadonlySet<number> =>
+    ledger.partition(partitionNumber)?.deadLetters.get(group) ?? new Set();
+  const next = ledger.partition(partitionNumber)?.cursors.get(group)?.latest.next ?? 0;
+  const passed = settled.filter(
+    ({ message }) => message.offset < next && !lettersOf().has(message.value),
+  );
   return {
     submit: (broker, deadlineUs) => {
       leaseCount = ledger.partition(partitionNumber)?.cursors.get(group)?.leases.length ?? 0;
@@ -155,6 +161,8 @@ export function ackOperation(
         const offsets = settled.map(({ message, status }) => `${message.offset} ${status}`);
         return `ack of ${group} in partition ${partitionNumber}: ${offsets.join(', ')}`;
       });
+      if (passed.some(({ message }) => lettersOf().has(message.value)))
+        cluster.world.count('overtakenFiled');
       suite.tell('acked', {
         group,
         partitionNumber,

@@ -47,6 +47,7 @@ export type IncidentKind =
   | 'kafkaRebalance'
   | 'kafkaCommitFenced'
   | 'filteredGroupCreated'
+  | 'overtakenFiled'
   | 'linkStored'
   | 'linkRepeated'
   | 'linkSourceGone'
