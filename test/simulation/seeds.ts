@@ -11,6 +11,9 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 /** A long run that favours seeks, repairs and positions, which other seeds seldom have. */
 export const GROUP_MOVES_SEED = 407;
 
+/** A run that retries a job, which other seeds seldom do. */
+export const JOB_RETRY_SEED = 29;
+
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
 export const MUTANT_SEEDS = [2, 27, 30, 54, 170];
 
