@@ -107,7 +107,10 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
       const queue = `${state.namespace}.secrets`;
       const listed = await send(client, { path: `/api/v1/dlq?queue=${queue}` });
       const [{ id }] = (listed as { messages: [{ id: string }] }).messages;
-      await send(client, { path: `/api/v1/dlq/${id}/replay`, body: { partition: 'replayed' } });
+      await send(client, {
+        path: `/api/v1/dlq/${id}/replay`,
+        body: { partition: 'replayed', onlyFailedGroup: false },
+      });
       // The lease must outlast the tests below, which compare what is in flight.
       const batch = await client.popPartition(queue, 'replayed', { leaseSeconds: 3600 });
       expect(batch?.messages).toMatchObject([{ data: { queue, n: 0 } }]);
