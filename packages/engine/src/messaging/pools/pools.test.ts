@@ -237,6 +237,47 @@ describe.each([
     expect(take(driver, 'r').map(keyOf)).toEqual(['b']);
   });
 
+  /** Group `r` is refused, and then sleeps through the reservation that it gets. */
+  function missTurns(driver, held, count) {
+    for (let i = 0; i < count; i += 1) {
+      expect(take(driver, 'r')).toEqual([]);
+      complete(driver, held.splice(0));
+      driver.wait(3);
+      driver.engine.advanceTo(driver.nowUs);
+      held.push(...takeAll(driver));
+    }
+    expect(take(driver, 'r')).toEqual([]);
+    complete(driver, held);
+  }
+
+  test.each([
+    ['another key', 'total', 'b', 0, 0],
+    ['another key, for long', 'total', 'b', 0, 10],
+    ['a higher priority, in the total', 'total', 'a', 9, 10],
+    ['a higher priority, in the key', 'perKey', 'a', 9, 10],
+  ])('keeps only one of ten free slots for %s', (_, limit, key, priority, misses) => {
+    const driver = start({ [limit]: { concurrency: 10 } });
+    fill(driver, 'q', 'a', 130);
+    const held = takeAll(driver);
+    driver.push({ queue: 'r', partition: `${key}/x`, priority });
+    missTurns(driver, held, misses);
+    expect(takeAll(driver)).toHaveLength(9);
+    expect(take(driver, 'r')).toHaveLength(1);
+  });
+
+  test('shares the total between two groups that free their slots in batches', () => {
+    const driver = start({ total: { concurrency: 10 } });
+    fill(driver, 'q', 'a', 200);
+    fill(driver, 'r', 'b', 200);
+    const held = { q: [], r: [] };
+    for (let round = 0; round < 12; round += 1)
+      for (const queue of ['q', 'r']) {
+        complete(driver, held[queue]);
+        held[queue] = takeAll(driver, queue);
+      }
+    expect(Math.abs(held.q.length - held.r.length)).toBeLessThanOrEqual(2);
+  });
+
   test('lets queues take turns at the one slot of a key, even if the same worker always asks first', () => {
     const driver = start({ perKey: { concurrency: 1 } });
     for (const queue of ['q', 'r']) fill(driver, queue, 'a', 10);

@@ -32,6 +32,8 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   readonly rhythm = new PopRhythm();
   /** As `FLOW.MISSES`, for the total, and for pops of one partition, whose flows do not last. */
   misses = 0;
+  /** Whether it has claimed since it last left a reservation unused, so that its workers are known to be there. */
+  isPresent = false;
   /** Whether its flows have replaced the group's ready ring. */
   isActive = false;
   /** While it is set, the slots of new leases are counted already. */

@@ -6,7 +6,6 @@
 // it is open to all, because a chain of reservations could keep workers that poll from ever meeting their own.
 
 import type { EmptyReason } from '@queen-ts/protocol';
-import { SortedRows } from '../../tables/sorted-rows.ts';
 import type { PoolTimers } from '../flow-controls.ts';
 import { startWalk, wakeGroup } from '../readiness.ts';
 import type { State } from '../state.ts';
@@ -15,6 +14,7 @@ import { TOTAL } from './keys.ts';
 import type { PoolKeys } from './keys.ts';
 import type { MemberHost, PoolMember } from './member.ts';
 import { afterMiss } from './pop-rhythm.ts';
+import { Reservations } from './reservations.ts';
 import { FLOW, KEY, OUTSIDE } from './rows.ts';
 
 /** The most keys whose timers one call ends. */
@@ -25,20 +25,21 @@ export type Member = PoolMember<Pool>;
 /** How many messages a claim may take, or why it may take none. */
 export type Room = number | EmptyReason;
 
+/** A group that waits for a key with one of its flows, or for the total with its first. That is 0 if it has none. */
+interface Waiter {
+  readonly member: Member;
+  readonly flow: number;
+}
+
 export class Pool implements MemberHost, PoolTimers {
   readonly keys: PoolKeys;
   /** By position in the definition. A group that does not exist has no member. */
   readonly members: (Member | undefined)[] = [];
   isDissolved = false;
   waitingFlows = 0;
-  /** (time, key), with {@link TOTAL} for the pool's own. */
-  readonly #timers = new SortedRows(2);
+  readonly #reservations: Reservations;
   readonly #state: State;
   readonly #number: number;
-  /** The member for which room of the total is kept, and when that or the lack of tokens ends. */
-  #reservedFor: Member | undefined;
-  #totalDueUs = 0;
-  #isTotalOpen = false;
   #waitingMembers = 0;
   #turns = 0;
 
@@ -46,6 +47,9 @@ export class Pool implements MemberHost, PoolTimers {
     this.#state = state;
     this.keys = keys;
     this.#number = state.flow.addPool(this);
+    this.#reservations = new Reservations(keys.rows, (dueUs) =>
+      state.flow.poolWaits.schedule(this.#number, dueUs),
+    );
   }
 
   /** Gives the groups their ready rings back. The next pop builds the pool anew. */
@@ -64,8 +68,8 @@ export class Pool implements MemberHost, PoolTimers {
     const key = member.keyOf(row, true);
     this.addSlots(key, change);
     if (change > 0) return;
-    this.#offerKey(key, this.#state.nowUs);
-    this.#offerTotal(this.#state.nowUs);
+    this.#offer(key);
+    this.#offer(TOTAL);
     this.keys.removeIfIdle(key);
   }
 
@@ -84,7 +88,7 @@ export class Pool implements MemberHost, PoolTimers {
   admitToTotal(member: Member, flow: number, slotsPerMessage: 0 | 1 | undefined): Room {
     const { total } = this.keys.limits;
     if ((total.concurrency ?? total.rate) === undefined) return Infinity;
-    const room = this.#room(TOTAL, slotsPerMessage, this.#keptOfTotal(member, flow));
+    const room = this.#room(TOTAL, slotsPerMessage, this.#keptFrom(TOTAL, member, flow));
     if (typeof room === 'number') return room;
     member.refusal = room;
     this.#waitForTotal(member);
@@ -100,12 +104,11 @@ export class Pool implements MemberHost, PoolTimers {
     const room =
       keys.pauseEndUs(key) > nowUs
         ? 'delayed'
-        : this.#room(key, slotsPerMessage, this.#keptOfKey(member, flow));
+        : this.#room(key, slotsPerMessage, this.#keptFrom(key, member, flow));
     if (typeof room === 'number') return room;
     member.refusal = room;
     this.#waitForKey(member, flow);
-    this.#endReservation(member, key);
-    this.#offerKey(key, nowUs);
+    this.#passOn(key, member);
     return room;
   }
 
@@ -120,12 +123,13 @@ export class Pool implements MemberHost, PoolTimers {
     keys.pass = Math.max(keys.pass, keys.rows.get(key, KEY.PASS));
     keys.rows.set(key, KEY.PASS, keys.pass + cost / keys.weightOf(key));
     keys.rows.set(key, KEY.SERVED_US, nowUs);
-    keys.rows.set(key, KEY.IS_OPEN, 0);
-    this.#isTotalOpen = false;
+    this.#reservations.noteClaim(key);
+    this.#reservations.noteClaim(TOTAL);
     this.#reorder(key);
     keys.flows.set(flow, FLOW.TURN, 0);
     keys.flows.set(flow, FLOW.MISSES, 0);
     member.turn = member.misses = 0;
+    member.isPresent = true;
     // Its parked pops must ask again, because only a refusal makes it wait for the total.
     if (member.isWaiting) this.#wake(member);
     this.#stopWaiting(member);
@@ -138,8 +142,7 @@ export class Pool implements MemberHost, PoolTimers {
       member.refusal = lacksSlots(key) ? 'inflight_limit' : 'rate_limit';
       this.#waitForKey(member, flow);
     }
-    this.#endReservation(member, key);
-    this.#offerKey(key, nowUs);
+    this.#passOn(key, member);
     if (member.readyCount > 0 && isFull(TOTAL)) {
       member.refusal = lacksSlots(TOTAL) ? 'inflight_limit' : 'rate_limit';
       this.#waitForTotal(member);
@@ -148,39 +151,35 @@ export class Pool implements MemberHost, PoolTimers {
 
   /** Call it when a member has had its chance at the room that was kept for it. */
   finishPop(member: Member): void {
-    if (this.#reservedFor === member) this.#schedule(TOTAL, 0);
-    this.#offerTotal(this.#state.nowUs);
+    this.#passOn(TOTAL, member);
   }
 
   /** Call it when the override, the pause or the tokens of a key have changed. */
   reviewKey(key: number): void {
     this.#reorder(key);
-    this.#schedule(key, 0);
-    this.#offerKey(key, this.#state.nowUs);
+    this.#reservations.reset(key);
+    this.#offer(key);
     this.reviewTotal();
     this.keys.removeIfIdle(key);
   }
 
   reviewTotal(): void {
     this.#wakeCommitting();
-    this.#schedule(TOTAL, 0);
-    this.#offerTotal(this.#state.nowUs);
+    this.#reservations.reset(TOTAL);
+    this.#offer(TOTAL);
   }
 
   endTimers(nowUs: number): void {
     for (let left = TIMERS_AT_ONCE; left > 0; left -= 1) {
-      const [dueUs = Infinity, key = 0] = this.#timers.first([]) ?? [];
+      const [dueUs = Infinity, key = 0] = this.#reservations.firstTimer ?? [];
       if (dueUs > nowUs) break;
-      this.#openIfReserved(key);
-      this.#schedule(key, 0);
-      if (key === TOTAL) this.#offerTotal(nowUs);
-      else {
-        this.#offerKey(key, nowUs);
-        this.keys.removeIfIdle(key);
-      }
+      const unused = this.#reservations.expire(key);
+      if (unused !== undefined) this.#countMiss(key, this.members[unused.position]!);
+      this.#offer(key, nowUs);
+      if (key !== TOTAL) this.keys.removeIfIdle(key);
     }
     this.#wakeCommitting();
-    const next = this.#timers.first([]);
+    const next = this.#reservations.firstTimer;
     if (next !== undefined) this.#state.flow.poolWaits.schedule(this.#number, next[0]!);
   }
 
@@ -194,25 +193,16 @@ export class Pool implements MemberHost, PoolTimers {
   }
 
   /** The group that has left its reservation unused loses its turn. */
-  #openIfReserved(key: number): void {
-    const { keys } = this;
-    if (key === TOTAL) {
-      if (this.#reservedFor === undefined) return;
-      this.#reservedFor.turn = 0;
-      this.#reservedFor.misses = afterMiss(this.#reservedFor.misses);
-      this.#isTotalOpen = true;
-      return;
+  #countMiss(key: number, member: Member): void {
+    const { flows } = this.keys;
+    member.isPresent = false;
+    if (key === TOTAL || !member.isActive) member.misses = afterMiss(member.misses);
+    if (key === TOTAL) return void (member.turn = 0);
+    for (const flow of this.keys.flowsOf(key)) {
+      if (flows.get(flow, FLOW.MEMBER) !== member.position) continue;
+      flows.set(flow, FLOW.TURN, 0);
+      flows.set(flow, FLOW.MISSES, afterMiss(flows.get(flow, FLOW.MISSES)));
     }
-    const position = keys.rows.get(key, KEY.RESERVED_FOR) - 1;
-    if (position < 0) return;
-    keys.rows.set(key, KEY.IS_OPEN, 1);
-    const own = keys.flowsOf(key).filter((it) => keys.flows.get(it, FLOW.MEMBER) === position);
-    for (const flow of own) {
-      keys.flows.set(flow, FLOW.TURN, 0);
-      keys.flows.set(flow, FLOW.MISSES, afterMiss(keys.flows.get(flow, FLOW.MISSES)));
-    }
-    const member = this.members[position]!;
-    if (!member.isActive) member.misses = afterMiss(member.misses);
   }
 
   /** @param kept how many slots and tokens are kept for another group. */
@@ -226,27 +216,23 @@ export class Pool implements MemberHost, PoolTimers {
     return room === Infinity ? room : room - kept;
   }
 
-  /** A higher priority overrules a reservation, and a lower one gets nothing during it. */
-  #keptOfKey(member: Member, flow: number): number {
-    const { rows, flows } = this.keys;
-    const key = flows.get(flow, FLOW.KEY);
-    const reservedFor = rows.get(key, KEY.RESERVED_FOR);
-    if (reservedFor === 0 || reservedFor === member.position + 1) return 0;
-    const lead = flows.get(flow, FLOW.PRIORITY) - rows.get(key, KEY.RESERVED_PRIORITY);
-    return lead > 0 ? 0 : lead === 0 ? 1 : Infinity;
-  }
-
-  /** The same by the slots that the two keys hold, and within one key by priority. */
-  #keptOfTotal(member: Member, flow: number): number {
+  /**
+   * The slots and tokens that a flow must leave to another group. A higher priority of the same key need leave none.
+   * A flow that comes later leaves all, or groups that free their slots in batches would never reach their shares.
+   */
+  #keptFrom(key: number, member: Member, flow: number): number {
+    const kept = this.#reservations.keptOf(key);
+    if (kept === undefined || kept.position === member.position) return 0;
     const { flows } = this.keys;
-    if (this.#reservedFor === undefined || this.#reservedFor === member) return 0;
-    const other = this.#reservedFor.order.first;
-    if (other === 0) return 1;
-    const isSameKey = flows.get(flow, FLOW.KEY) === flows.get(other, FLOW.KEY);
+    const { order, isPresent } = this.members[kept.position]!;
+    const rival = key === TOTAL ? order.first : flow;
+    if (rival === 0) return 1;
+    const isSameKey = flows.get(flow, FLOW.KEY) === flows.get(rival, FLOW.KEY);
+    const priority = key === TOTAL ? flows.get(rival, FLOW.PRIORITY) : kept.priority;
     const lead = isSameKey
-      ? flows.get(flow, FLOW.PRIORITY) - flows.get(other, FLOW.PRIORITY)
-      : flows.get(other, FLOW.LEVEL) - flows.get(flow, FLOW.LEVEL);
-    return lead > 0 && isSameKey ? 0 : lead >= 0 ? 1 : Infinity;
+      ? flows.get(flow, FLOW.PRIORITY) - priority
+      : flows.get(rival, FLOW.LEVEL) - flows.get(flow, FLOW.LEVEL);
+    return lead > 0 && isSameKey ? 0 : lead < 0 && isPresent ? Infinity : 1;
   }
 
   #waitForKey(member: Member, flow: number): void {
@@ -267,98 +253,87 @@ export class Pool implements MemberHost, PoolTimers {
     member.isWaiting = false;
   }
 
-  #endReservation(member: Member, key: number): void {
-    if (this.keys.rows.get(key, KEY.RESERVED_FOR) === member.position + 1) this.#schedule(key, 0);
+  /** Call it when a member has had its chance at the room of a key or of the total. */
+  #passOn(key: number, member: Member): void {
+    this.#reservations.release(key, member.position);
+    this.#offer(key);
   }
 
-  #hasSlotFor(key: number, member: Member): boolean {
-    return !member.takesSlots || this.keys.freeSlots(key) > 0;
+  /** Call it when a key or the total may have room for those that wait. */
+  #offer(key: number, nowUs = this.#state.nowUs): void {
+    const waitingCount = key === TOTAL ? this.#waitingMembers : this.waitingFlows;
+    if (waitingCount === 0) return;
+    if (this.#reservations.keptOf(key) === undefined) this.#reserve(key, nowUs);
+    const kept = this.#reservations.keptOf(key);
+    if (kept === undefined || this.members[kept.position]!.isPresent) return;
+    // The rest of the room must not wait for workers that may never come.
+    if (typeof this.#room(key, 1, 1) === 'number') this.#resume(key, this.#waitersFor(key));
+  }
+
+  /** Keeps the room for the best group that waits, or if it is open gives it to all. */
+  #reserve(key: number, nowUs: number): void {
+    const waiters = this.#waitersFor(key);
+    if (waiters.length === 0 || !this.#isReady(key, waiters, nowUs)) return;
+    if (this.#reservations.isOpen(key)) return this.#resume(key, waiters);
+    const { flows } = this.keys;
+    const { member, flow } = waiters.reduce((a, b) => (this.#compare(key, a, b) > 0 ? b : a));
+    if (this.members.length > 1) {
+      const misses =
+        key !== TOTAL && member.isActive ? flows.get(flow, FLOW.MISSES) : member.misses;
+      const kept = { position: member.position, priority: flows.get(flow, FLOW.PRIORITY) };
+      this.#reservations.keep(key, kept, nowUs + member.rhythm.reservedUs(misses));
+    }
+    const own = waiters.filter((it) => it.member === member);
+    this.#resume(key, own);
+  }
+
+  /** It leaves out those that lack a slot. */
+  #waitersFor(key: number): Waiter[] {
+    const { keys, members } = this;
+    const waiters: Waiter[] =
+      key === TOTAL
+        ? members.flatMap((member) =>
+            member?.isWaiting ? { member, flow: member.order.first } : [],
+          )
+        : keys
+            .flowsOf(key)
+            .filter((flow) => keys.flows.get(flow, FLOW.PLACE) === OUTSIDE.WAITING)
+            .map((flow) => ({ member: members[keys.flows.get(flow, FLOW.MEMBER)]!, flow }));
+    return keys.freeSlots(key) > 0 ? waiters : waiters.filter((it) => !it.member.takesSlots);
   }
 
   /** Whether a key or the total has a token and no pause. If only time is missing, it sets the timer. */
-  #isReady(key: number, nowUs: number): boolean {
+  #isReady(key: number, waiters: readonly Waiter[], nowUs: number): boolean {
     const { keys } = this;
     const pauseEndUs = key === TOTAL ? 0 : keys.pauseEndUs(key);
     if (pauseEndUs === Infinity) return false;
     const readyUs = Math.max(pauseEndUs, keys.bucketOf(key, nowUs)?.readyUs ?? 0);
-    this.#schedule(key, readyUs > nowUs ? readyUs : 0);
+    this.#reservations.reset(key, readyUs > nowUs ? readyUs : 0);
     if (readyUs <= nowUs) return true;
-    for (const member of this.#membersWaitingFor(key))
+    for (const { member } of waiters)
       member.refusal = pauseEndUs > nowUs ? 'delayed' : 'rate_limit';
     return false;
   }
 
-  /** These two leave out those that lack a slot. */
-  #membersWaitingFor(key: number): Member[] {
+  /** By the fair order for the total, and by priority for a key. Then the longest wait comes first. */
+  #compare(key: number, a: Waiter, b: Waiter): number {
+    const { flows } = this.keys;
     if (key === TOTAL)
-      return this.members.filter(
-        (it): it is Member => it?.isWaiting === true && this.#hasSlotFor(TOTAL, it),
+      return (
+        (a.flow && b.flow && compareFlows(flows, a.flow, b.flow)) || a.member.turn - b.member.turn
       );
-    return this.#waitingFlows(key).map((it) => this.members[this.keys.flows.get(it, FLOW.MEMBER)]!);
-  }
-
-  #waitingFlows(key: number): number[] {
-    const { keys } = this;
-    return keys
-      .flowsOf(key)
-      .filter(
-        (it) =>
-          keys.flows.get(it, FLOW.PLACE) === OUTSIDE.WAITING &&
-          this.#hasSlotFor(key, this.members[keys.flows.get(it, FLOW.MEMBER)]!),
-      );
-  }
-
-  /** Gives the room of a key to the group of its best waiting flow: the highest priority, then the longest wait. */
-  #offerKey(key: number, nowUs: number): void {
-    const { rows, flows } = this.keys;
-    if (this.waitingFlows === 0 || rows.get(key, KEY.RESERVED_FOR) !== 0) return;
-    const waiting = this.#waitingFlows(key);
-    if (waiting.length === 0 || !this.#isReady(key, nowUs)) return;
-    if (rows.get(key, KEY.IS_OPEN) === 1) return this.#resume(waiting);
-    const best = waiting.reduce((a, b) =>
-      (flows.get(b, FLOW.PRIORITY) - flows.get(a, FLOW.PRIORITY) ||
-        flows.get(a, FLOW.TURN) - flows.get(b, FLOW.TURN)) > 0
-        ? b
-        : a,
+    return (
+      flows.get(b.flow, FLOW.PRIORITY) - flows.get(a.flow, FLOW.PRIORITY) ||
+      flows.get(a.flow, FLOW.TURN) - flows.get(b.flow, FLOW.TURN)
     );
-    const member = this.members[flows.get(best, FLOW.MEMBER)]!;
-    if (this.members.length > 1) {
-      const misses = member.isActive ? flows.get(best, FLOW.MISSES) : member.misses;
-      this.#schedule(key, nowUs + member.rhythm.reservedUs(misses));
-      rows.set(key, KEY.RESERVED_FOR, member.position + 1);
-      rows.set(key, KEY.RESERVED_PRIORITY, flows.get(best, FLOW.PRIORITY));
-    }
-    this.#resume(waiting.filter((it) => flows.get(it, FLOW.MEMBER) === member.position));
   }
 
-  #resume(waiting: readonly number[]): void {
-    const members = waiting.map((it) => this.members[this.keys.flows.get(it, FLOW.MEMBER)]!);
-    for (const [i, flow] of waiting.entries()) members[i]!.resume(flow);
-    for (const member of new Set(members)) this.#wake(member);
-  }
-
-  /** Gives the room of the total to the waiting member whose next flow comes first. */
-  #offerTotal(nowUs: number): void {
-    if (this.#waitingMembers === 0 || this.#reservedFor !== undefined) return;
-    const waiting = this.#membersWaitingFor(TOTAL);
-    if (waiting.length === 0 || !this.#isReady(TOTAL, nowUs)) return;
-    if (this.#isTotalOpen) {
-      for (const member of waiting) this.#stopWaiting(member);
-      for (const member of waiting) this.#wake(member);
-      return;
+  #resume(key: number, waiters: readonly Waiter[]): void {
+    for (const { member, flow } of waiters) {
+      if (key === TOTAL) this.#stopWaiting(member);
+      else member.resume(flow);
     }
-    const best = waiting.reduce((a, b) => {
-      const [left, right] = [a.order.first, b.order.first];
-      return ((left && right && compareFlows(this.keys.flows, left, right)) || a.turn - b.turn) > 0
-        ? b
-        : a;
-    });
-    this.#stopWaiting(best);
-    if (this.members.length > 1) {
-      this.#schedule(TOTAL, nowUs + best.rhythm.reservedUs(best.misses));
-      this.#reservedFor = best;
-    }
-    this.#wake(best);
+    for (const member of new Set(waiters.map((it) => it.member))) this.#wake(member);
   }
 
   /** Naming a partition spares the pops that wait for other single partitions. */
@@ -371,23 +346,6 @@ export class Pool implements MemberHost, PoolTimers {
     group.notifyWatches();
     const partition = state.partitions.number.get(group.queue.partitions.row(ordinal));
     if (state.isSignalling) state.signals.armed(group.number, partition);
-  }
-
-  /** Sets the one timer of a key or of the total, and ends its reservation. 0 stands for none. */
-  #schedule(key: number, dueUs: number): void {
-    const { rows } = this.keys;
-    const oldUs = key === TOTAL ? this.#totalDueUs : rows.get(key, KEY.DUE_US);
-    if (key === TOTAL) [this.#totalDueUs, this.#reservedFor] = [dueUs, undefined];
-    else {
-      rows.set(key, KEY.DUE_US, dueUs);
-      rows.set(key, KEY.RESERVED_FOR, 0);
-    }
-    if (oldUs === dueUs) return;
-    if (oldUs !== 0) this.#timers.delete([oldUs, key]);
-    if (dueUs === 0) return;
-    this.#timers.add([dueUs, key]);
-    if (this.#timers.first([])![0] === dueUs)
-      this.#state.flow.poolWaits.schedule(this.#number, dueUs);
   }
 
   #reorder(key: number, freed = 0): void {

@@ -9,18 +9,16 @@ export const KEY = {
   /** Each claim advances it by its messages over the key's weight. */
   PASS: 2,
   FIRST_FLOW: 3,
-  /** 1 plus the position of the member for which one slot and one token are kept, or 0. */
-  RESERVED_FOR: 4,
-  RESERVED_PRIORITY: 5,
+  /** These two and `DUE_US` belong to `Reservations`. Row 0 has those of the pool's total. */
+  RESERVATION: 4,
+  KEPT_PRIORITY: 5,
   /** When the reservation, the pause or the lack of tokens ends, or 0. */
   DUE_US: 6,
   /** Its latest claim, or when it appeared. */
   SERVED_US: 7,
-  /** 1 from the end of an unused reservation until its next claim. */
-  IS_OPEN: 8,
   /** `PoolKeys.levelOf` at the latest change of its slots or its weight, so that all its flows have the same. */
-  LEVEL: 9,
-  WIDTH: 10,
+  LEVEL: 8,
+  WIDTH: 9,
 } as const;
 
 /** A flow is the ready partitions of one group, key and priority. */
