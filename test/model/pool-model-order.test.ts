@@ -21,8 +21,9 @@ const SEEDS = Array.from({ length: Math.max(4, caseCount(20)) }, (_, i) => testS
 /** The ticks of a slow handler. The others take one. */
 const SLOW_TICKS = 10;
 
-/** A partition has the highest priority of its messages, from the first that is not completed. */
-const priorityOf = ({ messages }) => Math.max(...messages.map((it) => it.priority));
+/** A partition has the highest priority of the messages that it has yet to deliver. */
+const priorityOf = ({ messages }) =>
+  Math.max(...messages.filter((it) => it.state === 'ready').map((it) => it.priority));
 
 class OrderRun {
   readonly #driver = new EngineDriver();

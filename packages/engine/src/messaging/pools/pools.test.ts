@@ -466,6 +466,19 @@ describe.each([
   });
 });
 
+test('in pop mode a priority ends with its message, although an earlier one is unsettled', () => {
+  const driver = new EngineDriver();
+  driver.configure('q', {});
+  setMode(driver, { queue: 'q' });
+  driver.push([0, 9].map((priority) => ({ queue: 'q', partition: 'a', priority })));
+  complete(driver, takeAll(driver).slice(1));
+  driver.push([
+    { queue: 'q', partition: 'a' },
+    { queue: 'q', partition: 'b', priority: 5 },
+  ]);
+  expect(take(driver).map(keyOf)).toEqual(['b']);
+});
+
 test('a pop that commits on delivery takes tokens and no slot', () => {
   const driver = new EngineDriver();
   setPool(driver, { perKey: { concurrency: 1, rate: rate(4, 60_000) } });

@@ -1,5 +1,5 @@
 // The priorities of partitions. A row has the offset of a partition's newest message with one priority, and the
-// partition has that priority for each group that has yet to pass the message.
+// partition has that priority for each group that has yet to deliver the message.
 //
 //   key     partition as a serial, then one byte: 9 minus the priority
 //   value   u56 offset, u56 seconds for which the row has waited for its next check
@@ -37,6 +37,16 @@ export function unpassedFrom(
   return Math.max(partitions.logStart.get(row), cursorRow === 0 ? 0 : cursors.next.get(cursorRow));
 }
 
+/** The same for the next delivery. In pop mode, a message that is leased or waits holds the cursor, and not the later ones. */
+function deliverableFrom(state: State, group: GroupState, row: number): number {
+  const { cursors, handouts } = state;
+  const from = unpassedFrom(state, group, row);
+  const cursorRow = group.isPopMode ? cursors.find(row, group.number) : 0;
+  if (cursorRow === 0) return from;
+  const ready = handouts.phases.readyAfter(cursorRow, -1);
+  return Math.max(from, ready === 0 ? handouts.fresh(cursorRow, from) : handouts.offset.get(ready));
+}
+
 export class Priorities {
   /** It has at most nine rows for a partition, so the limit on partitions bounds it, and no push is refused for it. */
   readonly table = new OrderedTable({ usedBytes: 0 });
@@ -51,7 +61,7 @@ export class Priorities {
   /** The priority of the partition at `row` for a group. */
   of(group: GroupState, row: number): number {
     if (group.queue.priorityCount === 0) return 0;
-    return this.from(this.#state.partitions.number.get(row), unpassedFrom(this.#state, group, row));
+    return this.from(this.#state.partitions.number.get(row), deliverableFrom(this.#state, group, row));
   }
 
   /** The highest priority of a partition's messages from an offset on. */
