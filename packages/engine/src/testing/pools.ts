@@ -41,7 +41,10 @@ export function assertPools(state: State): void {
         ready += flows.get(flow, FLOW.SIZE);
       }
     }
-    const held = pool.members.reduce((sum, it) => sum + (it?.readyCount ?? 0), 0);
+    const held = pool.members.reduce(
+      (sum, it) => sum + (it ? it.readyCount - it.unplacedCount : 0),
+      0,
+    );
     assert(
       flowCount === flows.allocator.liveCount && ready === held,
       'the flows of a pool do not add up',

@@ -4,6 +4,7 @@
 import { shareOf } from '@queen-ts/base';
 import { accessKey } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { PoolMemory } from '../../state/pools/memory.ts';
 import type { Growth, Holder } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { addTo } from '../../tables/sums.ts';
@@ -63,10 +64,12 @@ export class Reserve {
     const { state, limits } = context;
     for (let i = 0; i < REVIEWS_PER_REQUEST; i += 1) this.#reviewNext(state.nowUs);
     const reserveBytes = limits.stateBytesMax * RESERVE_SHARE;
-    // Nothing refuses a route's copies or what an ack leaves with an open job, because workers need them.
-    // They must not take the place of the reserve.
+    // The budget refuses neither a route's copies, what an ack leaves with an open job, or the flows of a pool, because workers
+    // need them. They must not take the place of the reserve.
     const { places, unrefusedBytes } = state.feature(Jobs);
-    const usedBytes = budgetBytes(state) - places.copyCount * COPY_BYTES - unrefusedBytes;
+    const { rowBytes } = state.feature(PoolMemory);
+    const usedBytes =
+      budgetBytes(state) - places.copyCount * COPY_BYTES - unrefusedBytes - rowBytes;
     const freeBytes = limits.stateBytesMax + reserveBytes - usedBytes;
     if (parts.reduce((sum, { bytes }) => sum + bytes, 0) > freeBytes) return false;
     const takenBytes = this.#sumOf('finishing') + this.#sumOf('small');

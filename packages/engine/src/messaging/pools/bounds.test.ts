@@ -6,6 +6,7 @@ import { budgetBytes, tenantBytes } from '../../features/quotas/holders.ts';
 import { PRIVATE_POOL_BYTES } from '../../state/pools/memory.ts';
 import { pushCommand } from '../../testing/commands.ts';
 import { EngineDriver } from '../../testing/driver.ts';
+import { assertPools } from '../../testing/pools.ts';
 
 function setPool(driver, fields = {}, pool = 'p', access?) {
   const groups = ['q', 'r'].map((queue) => ({ queue, group: 'g' }));
@@ -56,6 +57,50 @@ test('a definition counts with the memory of its running pool', () => {
   ]);
   for (const pool of 'abc') driver.plan({ kind: 'setPool', pool, definition: undefined });
   expect(budgetBytes(driver.engine.state)).toBe(0);
+});
+
+describe('with more keys than memory', () => {
+  const STATE_BYTES = 1_200_000;
+  const GROUPS = ['g', 'h', 'i'];
+
+  function startLarge(keyCount, fields = {}) {
+    const driver = start({ stateBytesMax: STATE_BYTES });
+    const partitions = Array.from({ length: keyCount }, (_, i) => `k${i}/0`);
+    driver.push(partitions.map((partition) => ({ queue: 'q', partition })));
+    setPool(driver, { groups: GROUPS.map((group) => ({ queue: 'q', group })), ...fields });
+    return { driver, state: driver.engine.state, idleBytes: budgetBytes(driver.engine.state) };
+  }
+
+  test('flows take a quarter of the budget, every group gets every message, and the memory returns', () => {
+    const { driver, state, idleBytes } = startLarge(2000);
+    const got = GROUPS.map((group) => take(driver, { group, autoAck: true }));
+    expect((budgetBytes(state) - idleBytes) / STATE_BYTES).toBeCloseTo(0.25, 1);
+    assertPools(state);
+    for (const [i, group] of [...GROUPS.entries()].toReversed())
+      for (let more = [0]; more.length > 0; got[i].push(...more))
+        more = take(driver, { group, autoAck: true, batch: 500, partitions: 0 });
+    expect(got.map((it) => new Set(it.map(({ partition }) => partition)).size)).toEqual([
+      2000, 2000, 2000,
+    ]);
+    expect(budgetBytes(state)).toBe(idleBytes);
+  });
+
+  test('keys that always have work let the others have their turn', () => {
+    const { driver } = startLarge(2000, { perKey: { concurrency: 1 } });
+    const seen = new Set();
+    for (let round = 0; round < 22; round += 1) {
+      const messages = take(driver, { batch: 100, partitions: 0 });
+      for (const { partition } of messages) seen.add(partition);
+      driver.push(messages.map(({ partition }) => ({ queue: 'q', partition })));
+      const items = messages.map(({ partitionNumber: partition, id, lease }) => ({
+        partition,
+        id,
+        lease,
+      }));
+      driver.ack(items, 'g');
+    }
+    expect(seen.size).toBe(2000);
+  });
 });
 
 test('a push without priorities counts the work of its pooled groups', () => {

@@ -27,6 +27,8 @@ const WALKED_PER_POP = 2048;
 /** The most waiting flows that a pop examines because it needs no slot. */
 const EXAMINED_MAX = 256;
 
+const IDLE_BYTES_MAX = 256 * 1024;
+
 /** Claims from one partition. It returns why it found nothing. */
 type ClaimRow = (firsts: FirstDeliveries, row: number) => EmptyReason | undefined;
 
@@ -39,6 +41,7 @@ export function claimFlows(
 ): EmptyReason | undefined {
   context.state.feature(RunningPools).activate(member);
   walk(context.state, member.group, WALKED_PER_POP);
+  member.place(WALKED_PER_POP);
   const pop = new PoolPop(context, claiming, member, claimRow);
   pop.claimSolo();
   const hasResumed =
@@ -46,7 +49,11 @@ export function claimFlows(
   pop.claimInOrder();
   // The pops that take slots must ask again, because only a refusal makes a flow wait for one.
   if (hasResumed && member.order.size > 0) wakeGroup(context.state, member.group);
-  return pop.finish();
+  const reason = pop.finish();
+  // Rows are only ever reused, so a pool that had a large backlog starts anew once it is idle.
+  const { keys } = member.pool;
+  if (keys.bytes > IDLE_BYTES_MAX && keys.rows.allocator.liveCount === 0) member.dissolve();
+  return reason;
 }
 
 /** Puts flows back into the order whose keys have no free slot, for a pop that takes none. Returns whether it found any. */
@@ -160,7 +167,7 @@ class PoolPop {
     const claimsBefore = claiming.claims.length;
     while (
       mayClaimMore(claiming) &&
-      (order.size > 0 || group.walkFrom < group.queue.partitions.end)
+      (order.size > 0 || member.canPlace || group.walkFrom < group.queue.partitions.end)
     ) {
       const isSpent = claiming.scansLeft <= 0 || state.blocks.waits.isStalled || !letters.hasRoom;
       if (isSpent || this.#loading.isFull) return void cutPop(state, claiming, group);
@@ -168,6 +175,7 @@ class PoolPop {
         // The cursors of first deliveries move only at the end, so the walk would offer their partitions again.
         if (claiming.claims.length > claimsBefore) return void cutPop(state, claiming, group);
         const missed = walk(state, group, WALKED_PER_POP);
+        member.place(WALKED_PER_POP);
         // Partitions that have joined a flow outside the order are of no use to this pop either.
         claiming.scansLeft -= order.size === 0 ? WALKED_PER_POP : missed;
         continue;

@@ -8,6 +8,7 @@ import type { Bucket } from '../rate-buckets.ts';
 import type { State } from '../state.ts';
 import { PoolDefinitions } from './definitions.ts';
 import type { KeySettings, PoolName } from './definitions.ts';
+import { PoolMemory } from './memory.ts';
 import { FLOW, KEY, Rows } from './rows.ts';
 
 /** In place of a key's row, it stands for the pool as a whole. */
@@ -20,8 +21,10 @@ const NO_GROUP = 0;
 const IDLE_KEPT = 32;
 
 export class PoolKeys {
-  readonly rows = new Rows(KEY.WIDTH);
-  readonly flows = new Rows(FLOW.WIDTH);
+  readonly rows = new Rows(KEY.WIDTH, (bytes) => this.#count(bytes));
+  readonly flows = new Rows(FLOW.WIDTH, (bytes) => this.#count(bytes));
+  /** What the two take of the state budget. */
+  bytes = 0;
   /** The slots of all keys. */
   slots = 0;
   /** The highest pass at which a claim has begun. No key claims from a lower one, so an idle key saves no turns. */
@@ -42,15 +45,33 @@ export class PoolKeys {
   readonly #state: State;
   readonly #definitions: PoolDefinitions;
   readonly #pool: PoolName | undefined;
+  readonly #tenant: string;
 
-  /** @param pool undefined for a group that has priorities, but is in no pool. */
-  constructor(state: State, pool: PoolName | undefined, limits: PoolKeys['limits']) {
+  /** @param name undefined for a group that has priorities, but is in no pool. */
+  constructor(state: State, tenant: string, name: string | undefined, limits: PoolKeys['limits']) {
+    const pool = name === undefined ? undefined : { tenant, name };
+    this.#tenant = tenant;
     this.#state = state;
     this.#definitions = state.feature(PoolDefinitions);
     this.#pool = pool;
     this.limits = limits;
-    const name = tableKey(pool?.tenant ?? '', pool?.name ?? '');
-    hash128(state.identity!.hashKey, name, 0, name.length, this.#hashKey, 0);
+    const id = tableKey(pool?.tenant ?? '', name ?? '');
+    hash128(state.identity!.hashKey, id, 0, id.length, this.#hashKey, 0);
+  }
+
+  get hasRoomForFlow(): boolean {
+    const { liveCount, highWater } = this.flows.allocator;
+    return liveCount < highWater || this.#state.feature(PoolMemory).hasRoomForRows(this.#tenant);
+  }
+
+  /** Gives the memory of the rows back to the budget. */
+  release(): void {
+    this.#count(-this.bytes);
+  }
+
+  #count(bytes: number): void {
+    this.bytes += bytes;
+    this.#state.feature(PoolMemory).addRows(this.#tenant, bytes);
   }
 
   /** The row of the key with this name. It is 0 if there is none and `creates` is false. */

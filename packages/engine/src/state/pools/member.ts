@@ -13,6 +13,12 @@ import { Priorities } from './priorities.ts';
 import { ORDINALS, ReadySet } from './ready-set.ts';
 import { FLOW, KEY, OUTSIDE } from './rows.ts';
 
+/** In place of a flow, it has the ready partitions for whose flow there is no memory. They get one in turn. */
+const UNPLACED = 0;
+
+/** The flows that a group may have whatever other pools have taken. */
+const FLOWS_MIN = 32;
+
 /** What a member needs of its pool. */
 export interface MemberHost {
   readonly keys: PoolKeys;
@@ -55,6 +61,9 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   coldDistance = 0;
   /** Why the pool refused it last. */
   refusal: EmptyReason = 'empty';
+  unplacedCount = 0;
+  /** The ordinal from which the next of those is taken. */
+  #unplacedFrom = 0;
   /** A flow takes its partitions in a circle by their ordinals, which is about the order of their segments. */
   readonly #ready = new ReadySet();
   /** Its flows that wait for their key, and the one that {@link someWaiting} returned last. */
@@ -84,7 +93,12 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   }
 
   get hasWork(): boolean {
-    return this.order.size > 0 && !this.isWaiting;
+    return (this.order.size > 0 || this.canPlace) && !this.isWaiting;
+  }
+
+  /** Whether {@link place} would give a partition its flow. */
+  get canPlace(): boolean {
+    return this.unplacedCount > 0 && this.#hasRoomForFlow();
   }
 
   get heldBy(): EmptyReason | undefined {
@@ -137,20 +151,51 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
 
   offer(ordinal: number): void {
     const row = this.group.queue.partitions.row(ordinal);
-    if (row === 0) return;
+    if (row !== 0) this.#add(row, ordinal, this.unplacedCount === 0 && this.#hasRoomForFlow());
+  }
+
+  /** Moves up to `count` partitions without a flow into one, until there is no room for another. */
+  place(count: number): void {
+    for (let left = count; left > 0 && this.unplacedCount > 0; left -= 1) {
+      const ordinal = (this.#unplacedFrom = this.nextOf(UNPLACED, this.#unplacedFrom));
+      const row = this.group.queue.partitions.row(ordinal);
+      if (row === 0) this.#takeUnplaced(ordinal);
+      else if (!this.#add(row, ordinal, this.#hasRoomForFlow())) return;
+      this.#unplacedFrom = ordinal + 1;
+    }
+  }
+
+  #hasRoomForFlow(): boolean {
+    return this.order.size + this.waitingFlows < FLOWS_MIN || this.pool.keys.hasRoomForFlow;
+  }
+
+  /** Returns false if the partition is left without a flow. */
+  #add(row: number, ordinal: number, mayAddFlow: boolean): boolean {
     chargeWork(this.#state, WORK.FLOW_VISIT);
     const { flows } = this.pool.keys;
-    const key = this.keyOf(row, true);
-    const flow = this.flowOf(key, this.priorityOf(row));
-    if (!this.#ready.add(flow * ORDINALS + ordinal)) return;
-    flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) + 1);
-    this.#removeFromOthers(key, ordinal, flow);
+    const [key, priority] = [this.keyOf(row, mayAddFlow), this.priorityOf(row)];
+    const flow = mayAddFlow ? this.flowOf(key, priority) : key && this.#findFlow(key, priority);
+    if (!this.#ready.add(flow * ORDINALS + ordinal)) return flow !== UNPLACED;
+    if (flow === UNPLACED) this.unplacedCount += 1;
+    else {
+      flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) + 1);
+      this.#takeUnplaced(ordinal);
+    }
+    if (key !== 0) this.#removeFromOthers(key, ordinal, flow);
+    if (key !== 0 && flow === UNPLACED) this.pool.keys.removeIfIdle(key);
+    return flow !== UNPLACED;
+  }
+
+  #takeUnplaced(ordinal: number): void {
+    if (this.unplacedCount > 0 && this.#ready.delete(ordinal)) this.unplacedCount -= 1;
   }
 
   forget(row: number): void {
-    const key = this.isActive ? this.keyOf(row, false) : 0;
+    if (!this.isActive) return;
+    const [key, ordinal] = [this.keyOf(row, false), this.#state.partitions.ordinal.get(row)];
+    this.#takeUnplaced(ordinal);
     if (key === 0) return;
-    this.#removeFromOthers(key, this.#state.partitions.ordinal.get(row), 0);
+    this.#removeFromOthers(key, ordinal, 0);
     this.pool.keys.removeIfIdle(key);
   }
 
@@ -162,16 +207,25 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
     this.pool.dissolve();
   }
 
+  /** 0 if there is none. */
+  #findFlow(key: number, priority: number): number {
+    const { rows, flows } = this.pool.keys;
+    let flow = rows.get(key, KEY.FIRST_FLOW);
+    while (
+      flow !== 0 &&
+      (flows.get(flow, FLOW.MEMBER) !== this.position ||
+        flows.get(flow, FLOW.PRIORITY) !== priority)
+    )
+      flow = flows.get(flow, FLOW.NEXT_OF_KEY);
+    return flow;
+  }
+
   /** The flow of a key and a priority. A new one is empty, and is in the order. */
   flowOf(key: number, priority: number): number {
+    const known = this.#findFlow(key, priority);
+    if (known !== 0) return known;
     const { rows, flows } = this.pool.keys;
     const first = rows.get(key, KEY.FIRST_FLOW);
-    for (let flow = first; flow !== 0; flow = flows.get(flow, FLOW.NEXT_OF_KEY))
-      if (
-        flows.get(flow, FLOW.MEMBER) === this.position &&
-        flows.get(flow, FLOW.PRIORITY) === priority
-      )
-        return flow;
     const flow = flows.add();
     flows.set(flow, FLOW.KEY, key);
     flows.set(flow, FLOW.MEMBER, this.position);

@@ -55,6 +55,7 @@ export class Pool implements MemberHost, PoolTimers {
   /** Gives the groups their ready rings back. The next pop builds the pool anew. */
   dissolve(): void {
     this.isDissolved = true;
+    this.keys.release();
     this.#state.flow.removePool(this.#number);
     for (const member of this.members) {
       if (member === undefined) continue;

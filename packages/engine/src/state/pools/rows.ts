@@ -52,6 +52,12 @@ export const OUTSIDE = {
   LOADING: -2,
 } as const;
 
+/** The rows that the fixed memory of a pool covers. */
+const ROWS_INCLUDED = 8;
+
+/** What a row takes beside its fields, in a hash table or a heap. */
+const INDEX_BYTES = 24;
+
 const CHUNK_SHIFT = 10;
 const CHUNK_MASK = 2 ** CHUNK_SHIFT - 1;
 
@@ -61,16 +67,21 @@ export class Rows {
   /** The first chunk starts small, because most pools are. */
   readonly #chunks: Float64Array[];
   readonly #width: number;
+  readonly #onGrowth: (bytes: number) => void;
 
-  constructor(width: number) {
+  /** @param onGrowth is called for each row that no freed one could replace. */
+  constructor(width: number, onGrowth: (bytes: number) => void) {
+    this.#onGrowth = onGrowth;
     this.#width = width;
     this.#chunks = [new Float64Array(4 * width)];
   }
 
   /** A row of zeros. */
   add(): number {
+    const { highWater } = this.allocator;
     const row = this.allocator.allocate();
     const [chunks, width] = [this.#chunks, this.#width];
+    if (row > Math.max(highWater, ROWS_INCLUDED)) this.#onGrowth(8 * width + INDEX_BYTES);
     const start = (row & CHUNK_MASK) * width;
     let chunk = (chunks[row >>> CHUNK_SHIFT] ??= new Float64Array(width << CHUNK_SHIFT));
     if (start === chunk.length) {

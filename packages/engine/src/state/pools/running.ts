@@ -26,7 +26,7 @@ export class NamedPool extends Pool {
   reviewFrom = 0;
 
   constructor(state: State, name: PoolName, definition: PoolDefinition) {
-    super(state, new PoolKeys(state, name, definition));
+    super(state, new PoolKeys(state, name.tenant, name.name, definition));
     this.name = name;
     this.definition = definition;
     this.members.length = definition.groups.length;
@@ -39,7 +39,7 @@ class PrivatePool extends Pool {
   readonly #tenant: string;
 
   constructor(state: State, tenant: string) {
-    super(state, new PoolKeys(state, undefined, NO_LIMITS));
+    super(state, new PoolKeys(state, tenant, undefined, NO_LIMITS));
     this.#memory = state.feature(PoolMemory);
     this.#tenant = tenant;
     this.#memory.add(tenant, PRIVATE_POOL_BYTES);
