@@ -79,6 +79,29 @@ test('every route that is not listed is closed to a key, a token and a scope hea
 });
 
 describe('one subject', () => {
+  test.each([
+    [[], 'scope_denied'],
+    [['prioritize'], 'ok'],
+  ])('with the further operations %j, a priority is %s', async (ops, expected) => {
+    const grants = [{ ...GRANTS[0], ops: ['produce', ...ops] }, GRANTS[2]];
+    const { call, mint } = await start({ grants });
+    const ana = await mint('ana');
+    const urgent = item('ana', { priority: 9 });
+    const requests = {
+      'POST push': { items: [item('ana'), urgent] },
+      'POST push/delayed': push('ana', { priority: 9, delayMs: 1e6 }),
+      'POST transaction': { operations: [{ type: 'push', items: [urgent] }] },
+      'POST jobs': { jobs: [urgent] },
+      'POST timers': [{ ...timer('ana:1', 'ana')[0], priority: 9 }],
+    };
+    for (const [request, body] of Object.entries(requests)) {
+      const { status, text } = await call(ana, request, body);
+      const isDenied = text.includes('scope_denied') && text.includes('prioritize');
+      expect(isDenied ? 'scope_denied' : status < 300 ? 'ok' : text, request).toBe(expected);
+    }
+    expect((await call(ana, 'POST push', push('ana', { priority: 0 }))).status).toBe(201);
+  });
+
   test("neither sees nor changes another's timers and delayed messages @slow", async () => {
     const grants = [GRANTS[0], { timers: 'inbox', partition: '{sub}', ops: ['read', 'write'] }];
     const { call, mint } = await start({ grants });

@@ -52,9 +52,10 @@ class Check {
         : deniedNeed(layers, ops.flatMap(needsOfKv));
     }
     if (command.kind === 'timers') {
-      const needs = command.operations.map((it): Need => {
-        const partition = it.op === 'schedule' ? it.partition : undefined;
-        return { kind: 'timers', op: 'write', name: it.queue, key: it.timerKey, partition };
+      const needs = command.operations.flatMap((it): Need[] => {
+        const write = { kind: 'timers', op: 'write', name: it.queue, key: it.timerKey } as const;
+        if (it.op !== 'schedule') return [write];
+        return [{ ...write, partition: it.partition }, ...needsOfPriority(it)];
       });
       return deniedNeed(layers, needs);
     }
@@ -137,9 +138,18 @@ class Check {
 }
 
 /** A delay needs the same grant as that of a push. */
-function needsOfJob({ queue: name, partition, delayUs }: JobItem): Need[] {
-  const produce = { kind: 'queue', op: 'produce', name, partition } as const;
-  return delayUs === 0 ? [produce] : [produce, { kind: 'timers', op: 'write', name, partition }];
+function needsOfJob(job: JobItem): Need[] {
+  const { queue: name, partition, delayUs } = job;
+  const needs: Need[] = [
+    { kind: 'queue', op: 'produce', name, partition },
+    ...needsOfPriority(job),
+  ];
+  return delayUs === 0 ? needs : [...needs, { kind: 'timers', op: 'write', name, partition }];
+}
+
+function needsOfPriority(item: Pick<JobItem, 'queue' | 'partition' | 'priority'>): Need[] {
+  const { queue: name, partition, priority } = item;
+  return priority ? [{ kind: 'queue', op: 'prioritize', name, partition }] : [];
 }
 
 function needsOfKv(op: KvOp): Need[] {

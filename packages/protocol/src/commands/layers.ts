@@ -55,19 +55,21 @@ export function deniedNeed(layers: Layers, needs: Iterable<Need>): string | unde
   return undefined;
 }
 
-/** What a push needs. A delayed message is a timer, so it also needs a grant for timers. */
+/** What a push needs. A delayed message is a timer, so it also needs a grant for timers. A priority holds up other subjects. */
 export function* needsOfPush(push: PushCommand): Generator<Need> {
-  const { groupColumns, queues, text, delays, order } = push;
+  const { groupColumns, queues, text, delays, priorities, order } = push;
   for (let at = 0; at < groupColumns.length; at += PUSH_GROUP.WIDTH) {
     const name = queues[groupColumns[at + PUSH_GROUP.QUEUE]!]!;
     const start = groupColumns[at + PUSH_GROUP.NAME_START]!;
     const partition = decodeUtf8(text, start, start + groupColumns[at + PUSH_GROUP.NAME_LENGTH]!)!;
     yield { kind: 'queue', op: 'produce', name, partition };
-    if (delays === undefined) continue;
+    if ((delays ?? priorities) === undefined) continue;
     const from = groupColumns[at + PUSH_GROUP.ORDER_START]!;
     const items = order.subarray(from, from + groupColumns[at + PUSH_GROUP.ORDER_COUNT]!);
-    if (items.some((item) => delays[item] !== 0))
+    if (items.some((item) => delays?.[item]))
       yield { kind: 'timers', op: 'write', name, partition };
+    if (items.some((item) => priorities?.[item]))
+      yield { kind: 'queue', op: 'prioritize', name, partition };
   }
 }
 

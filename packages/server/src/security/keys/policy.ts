@@ -17,11 +17,13 @@ const SUB = '{sub}';
 
 /** What may narrow each target, and its operations. */
 const TARGETS = {
-  queue: { fields: ['partition', 'group'], ops: ['produce', 'consume', 'read'] },
+  queue: { fields: ['partition', 'group'], ops: ['produce', 'prioritize', 'consume', 'read'] },
   kv: { fields: ['key'], ops: ['read', 'write'] },
   timers: { fields: ['key', 'partition'], ops: ['read', 'write'] },
 } as const;
 const KINDS = ['queue', 'kv', 'timers'] as const;
+
+export const Operation = z.enum(['produce', 'prioritize', 'consume', 'read', 'write']);
 
 const Pattern = z.string().optional();
 
@@ -34,7 +36,7 @@ export const WrittenGrant = z
     partition: Pattern,
     group: Pattern,
     key: Pattern,
-    ops: z.array(z.enum(['produce', 'consume', 'read', 'write'])).max(4),
+    ops: z.array(Operation).max(4),
   })
   .describe(
     'One of `queue`, `kv` and `timers`. Each text is a name or `prefix*`, and may contain `{sub}`.',

@@ -3,6 +3,7 @@
 import { BrokerError } from '@queen-ts/protocol';
 import type { Layers } from '@queen-ts/protocol';
 import { z } from 'zod';
+import { Operation } from './policy.ts';
 
 /** `=name`, `^prefix` or `*`, read as the pattern of a grant. */
 const Match = z
@@ -20,7 +21,7 @@ const Scope = z.strictObject({
         partition: Match,
         group: Match,
         key: Match,
-        ops: z.array(z.enum(['produce', 'consume', 'read', 'write'])),
+        ops: z.array(Operation),
       }),
     ),
   ),
