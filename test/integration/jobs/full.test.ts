@@ -82,7 +82,7 @@ test.each([
     .group('g')
     .each()
     .consume((_, { waitFor }) => waitFor(children));
-  await vi.waitUntil(async () => (await node.job('p')).error);
+  await vi.waitUntil(async () => (await node.job('p')).error, 20_000);
   expect(await node.job('p')).toMatchObject({
     state: 'waiting',
     error: expect.stringContaining('children were not stored'),

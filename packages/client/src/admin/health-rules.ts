@@ -23,7 +23,12 @@ export const HEALTH_THRESHOLDS = Object.freeze({
 
 const HOLDERS_NAMED = 3;
 
-const HOLDER_WORDS = { jobs: 'jobs of queue', timers: 'timers of queue', kv: 'KV namespace' };
+const HOLDER_WORDS = {
+  jobs: 'jobs of queue',
+  timers: 'timers of queue',
+  kv: 'KV namespace',
+  pools: 'pool',
+};
 
 /** Whether a disk is near the watermark at which pushes are refused, or beyond it. */
 export function isDiskFilling(disk: MemberFacts['disk']): boolean {

@@ -1335,6 +1335,7 @@ export interface StateBudget {
       readonly kv: number;
       readonly timers: number;
       readonly schedules: number;
+      readonly pools: number;
       readonly streams: number;
       readonly traces: number;
       readonly other: number;
@@ -1343,8 +1344,8 @@ export interface StateBudget {
   /** The ten largest of those tenants, the largest first. */
   readonly holders: {
     readonly tenant: string;
-    readonly kind: 'jobs' | 'timers' | 'kv';
-    /** A queue, or a KV namespace. */
+    readonly kind: 'jobs' | 'timers' | 'kv' | 'pools';
+    /** A queue, a KV namespace or a pool. */
     readonly name: string;
     /** An estimate. */
     readonly bytes: number;
@@ -1662,7 +1663,7 @@ export type KeyList = {
       readonly partition?: string;
       readonly group?: string;
       readonly key?: string;
-      readonly ops: readonly ('produce' | 'consume' | 'read' | 'write')[];
+      readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
     }[];
     readonly limits: {
       readonly key_rps?: number;

@@ -2,6 +2,7 @@
 
 import type { KeyRange, OrderedTable } from '../tables/ordered-table.ts';
 import type { Row } from '../tables/page.ts';
+import { splitTableKey, tableKey } from '../tables/table-keys.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** The fixed work per row, and the number of bytes that count as one unit of work. */
@@ -55,4 +56,18 @@ export function firstKeys(table: OrderedTable, prefix: Uint8Array, countMax: num
     keys.push(key.slice());
   }
   return keys;
+}
+
+/** Sorts after every key, since UTF-8 has no such byte. */
+const LAST_KEY = Uint8Array.of(0xff);
+
+/** The names that follow a tenant in the keys of a table, each once and in order. */
+export function* namesIn(table: OrderedTable, tenant: string): Generator<string> {
+  for (let after: Uint8Array | undefined; ;) {
+    const [row] = table.rows({ prefix: tableKey(tenant, ''), after });
+    if (row === undefined) return;
+    const name = splitTableKey(row.key, 2)[1]!;
+    yield name;
+    after = tableKey(tenant, name, LAST_KEY);
+  }
 }

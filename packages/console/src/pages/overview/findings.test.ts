@@ -41,7 +41,16 @@ test('warns before the state budget is full, and links the largest holder', () =
         {
           tenant: 'acme',
           ...usage,
-          kinds: { kv: 800, jobs: 0, timers: 0, schedules: 0, streams: 0, traces: 0, other: 0 },
+          kinds: {
+            kv: 800,
+            jobs: 0,
+            timers: 0,
+            schedules: 0,
+            pools: 0,
+            streams: 0,
+            traces: 0,
+            other: 0,
+          },
         },
       ],
       holders: [{ tenant: 'acme', kind: 'kv', name: 'sessions', bytes: 800 } as const],

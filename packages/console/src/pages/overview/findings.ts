@@ -93,6 +93,7 @@ function stateBudgetFilling({ stateBudget, tenant }: Evidence): Finding[] {
     jobs: (queue: string) => links.jobs({ queue }),
     timers: links.timers,
     kv: links.kvNamespace,
+    pools: links.pool,
   };
   return [
     {

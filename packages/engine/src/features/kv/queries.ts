@@ -1,10 +1,10 @@
 // Reads of KV that need no plan: the namespaces of a tenant, the switches, and sizes for metrics.
 
 import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
-import { measureRows } from '../../state/scans.ts';
+import { measureRows, namesIn } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import { tableKey } from '../../tables/table-keys.ts';
 import { budgetBytes } from '../quotas/holders.ts';
 import { Reserve } from '../quotas/reserve.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
@@ -15,9 +15,6 @@ const NAMESPACES_MAX = 10_000;
 
 /** Work of finding one namespace. */
 const NAMESPACE_UNITS = 128;
-
-/** Sorts after every key, since UTF-8 has no such byte. */
-const LAST_KEY = Uint8Array.of(0xff);
 
 /** The namespaces that have rows, by name. */
 export interface KvNamespaces {
@@ -31,7 +28,7 @@ export function* readKvNamespaces(view: EngineView): Read<KvNamespaces> {
   const { tenant, grants } = view.scope;
   const { table } = view.state.feature(KvState);
   const namespaces: KvNamespaces['namespaces'][number][] = [];
-  for (const namespace of namespacesOf(view.state, tenant)) {
+  for (const namespace of namesIn(view.state.feature(KvState).table, tenant)) {
     if (isGranted(grants, namespace === LOCKS_NAMESPACE ? '' : namespace)) {
       if (namespaces.length === NAMESPACES_MAX) return { namespaces, truncated: true };
       const { count } = yield* measureRows(view, table, tableKey(tenant, namespace, ''));
@@ -40,18 +37,6 @@ export function* readKvNamespaces(view: EngineView): Read<KvNamespaces> {
     if (view.spend(NAMESPACE_UNITS)) yield;
   }
   return { namespaces, truncated: false };
-}
-
-/** A tenant's namespaces with plain rows, by name. The table may change between two of them. */
-export function* namespacesOf(state: State, tenant: string): Generator<string> {
-  const { table } = state.feature(KvState);
-  for (let after: Uint8Array | undefined; ;) {
-    const [row] = table.rows({ prefix: tableKey(tenant, ''), after });
-    if (row === undefined) return;
-    const namespace = splitTableKey(row.key, 2)[1]!;
-    yield namespace;
-    after = tableKey(tenant, namespace, LAST_KEY);
-  }
 }
 
 /**

@@ -44,6 +44,15 @@ test('bytes that move to a later namespace during the read hide no other holder'
   expect(completed(read).holders.map((it) => it.name)).toContain('n199');
 });
 
+test('a pool is a holder, with its pauses', () => {
+  const driver = new EngineDriver();
+  const definition = { key: '{key}', groups: [{ queue: 'q', group: 'g' }], perKey: {}, total: {} };
+  driver.plan({ kind: 'setPool', pool: 'p', definition });
+  driver.plan({ kind: 'pausePoolKey', target: { pool: 'p', key: 'k'.repeat(1000) }, pause: {} });
+  const { holders, usedBytes } = completed(readBudgetHolders(driver.replica.view(0), 1e6));
+  expect(holders).toEqual([{ tenant: DEFAULT_TENANT, kind: 'pools', name: 'p', bytes: usedBytes }]);
+});
+
 function start() {
   const view = () => engine.view(0);
   const engine = new EngineDriver().replica;

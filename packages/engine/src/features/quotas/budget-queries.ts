@@ -1,7 +1,11 @@
 // Reads how full the state budget is, and who holds it.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { measureRows } from '../../state/scans.ts';
+import { PoolDefinitions } from '../../state/pools/definitions.ts';
+import type { PoolName } from '../../state/pools/definitions.ts';
+import { runningBytes } from '../../state/pools/memory.ts';
+import { RunningPools } from '../../state/pools/running.ts';
+import { measureRows, namesIn } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
@@ -9,7 +13,6 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { promisedBytesOf } from '../jobs/records/size.ts';
 import { Jobs } from '../jobs/records/state.ts';
-import { namespacesOf } from '../kv/queries.ts';
 import { KvState } from '../kv/state.ts';
 import { Schedules } from '../schedules/state.ts';
 import { Streams } from '../streams/state.ts';
@@ -25,7 +28,7 @@ const VISITED_MAX = 20_000;
 /** The work of visiting one tenant or holder. */
 const NAME_UNITS = 64;
 
-const HOLDER_KINDS = ['jobs', 'timers', 'kv'] as const;
+const HOLDER_KINDS = ['jobs', 'timers', 'kv', 'pools'] as const;
 
 interface TenantUsage {
   readonly tenant: string;
@@ -37,7 +40,7 @@ interface TenantUsage {
 interface HolderUsage {
   readonly tenant: string;
   readonly kind: (typeof HOLDER_KINDS)[number];
-  /** A queue, or a KV namespace. */
+  /** A queue, a KV namespace or a pool. */
   readonly name: string;
   readonly bytes: number;
 }
@@ -110,7 +113,9 @@ export function* readBudgetHolders(
       const bytes =
         kind === 'kv'
           ? yield* namespaceBytes(view, tenant, name)
-          : Math.min(queueBytes({ state, tenant }, name)[kind], totalBytes);
+          : kind === 'pools'
+            ? yield* poolBytes(view, { tenant, name })
+            : Math.min(queueBytes({ state, tenant }, name)[kind], totalBytes);
       largest.offer({ tenant, kind, name, bytes });
       if (view.spend(NAME_UNITS)) yield;
     }
@@ -122,6 +127,7 @@ function* tenantsWithState(state: State): Generator<string> {
   yield* tenantNames(state);
   yield* state.feature(Jobs).bytesByTenant.keys();
   yield* state.feature(Schedules).usage.keys();
+  yield* state.feature(PoolDefinitions).rowsByTenant.keys();
 }
 
 function kindsOf(state: State, tenant: string) {
@@ -131,6 +137,7 @@ function kindsOf(state: State, tenant: string) {
     kv: state.feature(KvState).bytesByTenant.get(tenant) ?? 0,
     timers: state.feature(Timers).usage.get(tenant)?.rowBytes ?? 0,
     schedules: state.feature(Schedules).usage.get(tenant)?.bytes ?? 0,
+    pools: state.feature(PoolDefinitions).stateBytesOf(tenant),
     streams: state.feature(Streams).bytesOf(tenant),
     traces: state.feature(Traces).bytesByTenant.get(tenant) ?? 0,
   };
@@ -139,7 +146,8 @@ function kindsOf(state: State, tenant: string) {
 }
 
 function holderNames(state: State, tenant: string, kind: HolderUsage['kind']): Iterable<string> {
-  if (kind === 'kv') return namespacesOf(state, tenant);
+  if (kind === 'kv') return namesIn(state.feature(KvState).table, tenant);
+  if (kind === 'pools') return namesIn(state.feature(PoolDefinitions).table, tenant);
   const usage = kind === 'jobs' ? state.feature(Jobs).lists.tenants : state.feature(Timers).usage;
   return usage.get(tenant)?.queues.keys() ?? [];
 }
@@ -148,4 +156,11 @@ function holderNames(state: State, tenant: string, kind: HolderUsage['kind']): I
 function* namespaceBytes(view: EngineView, tenant: string, name: string): Read<number> {
   const { table } = view.state.feature(KvState);
   return (yield* measureRows(view, table, tableKey(tenant, name, ''))).usedBytes;
+}
+
+function* poolBytes(view: EngineView, pool: PoolName): Read<number> {
+  const pools = view.state.feature(PoolDefinitions);
+  const rows = yield* measureRows(view, pools.table, tableKey(pool.tenant, pool.name, ''));
+  const keyBytes = view.state.feature(RunningPools).keyBytesOf(pool);
+  return rows.usedBytes + runningBytes(pools.get(pool)) + keyBytes;
 }

@@ -8,6 +8,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { POOL_ROW, PoolDefinitions, poolRowKey } from '../../state/pools/definitions.ts';
 import type { PoolName } from '../../state/pools/definitions.ts';
 import { runningBytes } from '../../state/pools/memory.ts';
+import { changingPools, RunningPools } from '../../state/pools/running.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
@@ -97,6 +98,12 @@ export function planPausePoolKey(
       'a key or client token may only pause a key whose partitions it may all consume',
     );
   const stored = pools.settingsOf(pool, key)?.pause;
+  const mayInvent = scope.narrowing !== undefined && ownsKey(scope, definition, `${key}x`);
+  if (mayInvent && stored === undefined && !isInUse(context, pool, key, target))
+    return refused(
+      'scope_denied',
+      'a key or client token may only pause a key that is in use: name one of its partitions',
+    );
   const current = pauseEndUs(stored) > state.nowUs ? stored : undefined;
   const isUnchanged = pause ? pauseEndUs(pause) <= pauseEndUs(current) : current === undefined;
   const result = isUnchanged
@@ -117,6 +124,24 @@ export function keyOfPartition(
   const name = encodeUtf8(partition);
   pattern.match(name, 0, name.length);
   return decodeUtf8(name, pattern.from, pattern.toExclusive)!;
+}
+
+/** Whether a key has work in the running pool, or the request names a partition that exists. */
+function isInUse(
+  { state, scope }: PlanContext,
+  pool: PoolName,
+  key: string,
+  target: CommandOf<'pausePoolKey'>['target'],
+): boolean {
+  if ('pool' in target) {
+    const running = changingPools(state, () => state.feature(RunningPools).get(pool))!;
+    return running.keys.findNamed(key, false) !== 0;
+  }
+  const queue = scope.queueNamed(target.queue);
+  const name = encodeUtf8(target.partition);
+  return (
+    queue !== undefined && state.partitions.names.find(queue.number, name, 0, name.length) !== 0
+  );
 }
 
 function ownsKey({ narrowing }: Scope, definition: PoolDefinition, key: string): boolean {
@@ -154,7 +179,8 @@ function setRow(
   const bytes = value === undefined ? 0 : table.growthOf(key, value.length);
   const growth = featureGrowth('pools', bytes + otherBytes, () => pools.stateBytesOf(scope.tenant));
   // A worker pauses a key for a while when its provider asks for that, so such a pause may use the reserves.
-  const isFinishing = dueUs !== undefined;
+  // A token could take them from its tenant's servers.
+  const isFinishing = dueUs !== undefined && scope.narrowing === undefined;
   const refusal =
     quotas.refuseKvGrowth(context, { rows: Number(old === undefined), bytes, isFinishing }) ??
     quotas.refuseStateGrowth(context, { ...growth, isFinishing });

@@ -655,3 +655,31 @@ test('a narrowed caller pauses only a key that its own partitions have', () => {
     'scope_denied',
   ]);
 });
+
+test('a narrowed caller with a grant for any number of keys pauses only those in use', () => {
+  const driver = new EngineDriver();
+  setPool(driver);
+  driver.push(['u:idle/1', 'u:busy/1'].map((partition) => ({ queue: 'q', partition })));
+  complete(driver, take(driver));
+  const grant = {
+    kind: 'queue',
+    name: 'q',
+    partition: 'u:*',
+    group: '*',
+    key: '*',
+    ops: ['consume'],
+  };
+  const access = { tenant: DEFAULT_TENANT, narrowing: { layers: [[grant]] } };
+  const outcomes = [
+    { pool: 'p', key: 'u:none' },
+    { queue: 'q', group: 'g', partition: 'u:none/1' },
+    { pool: 'p', key: 'u:busy' },
+    { queue: 'q', group: 'g', partition: 'u:idle/1' },
+  ].map((target) => driver.plan({ kind: 'pausePoolKey', access, target, pause: {} }));
+  expect(outcomes.map((it) => it.code ?? it.result)).toEqual([
+    'scope_denied',
+    'scope_denied',
+    'changed',
+    'changed',
+  ]);
+});

@@ -85,6 +85,11 @@ export class RunningPools {
     return pool;
   }
 
+  /** What the keys and flows of a pool take on this node. */
+  keyBytesOf(name: PoolName): number {
+    return this.#byName.get(keyOf(name))?.keys.bytes ?? 0;
+  }
+
   /** A group's member of its pool, which may be a private one. */
   memberOf(group: GroupState): Member | undefined {
     const seat = group.seat as Member | undefined;

@@ -11,7 +11,16 @@ import { readState } from '../control.ts';
 import { Count } from '../fields.ts';
 import type { Feature } from '../route.ts';
 
-const KINDS = { jobs: 5200, kv: 800, timers: 0, schedules: 0, streams: 0, traces: 0, other: 0 };
+const KINDS = {
+  jobs: 5200,
+  kv: 800,
+  timers: 0,
+  schedules: 0,
+  pools: 0,
+  streams: 0,
+  traces: 0,
+  other: 0,
+};
 
 const StateBudgetAnswer = z
   .object({
@@ -36,8 +45,8 @@ const StateBudgetAnswer = z
       .array(
         z.object({
           tenant: z.string(),
-          kind: z.enum(['jobs', 'timers', 'kv']),
-          name: z.string().describe('A queue, or a KV namespace.'),
+          kind: z.enum(['jobs', 'timers', 'kv', 'pools']),
+          name: z.string().describe('A queue, a KV namespace or a pool.'),
           bytes: Count.describe('An estimate.'),
         }),
       )
