@@ -73,6 +73,14 @@ it.each([
 });
 
 it.each([
+  ['encrypted', 'encryptionEnabled'],
+  ['idempotencyKey', 'transactionId'],
+  ['deduplication_id', 'transactionId'],
+])('%j asks for the protection of %j', (name, meant) => {
+  expect(nearestName(name, ['queue', 'encryptionEnabled', 'transactionId'])).toBe(meant);
+});
+
+it.each([
   '',
   'q',
   'a b',
