@@ -9,7 +9,7 @@ export { RestoreTarget } from './backup/restore-target.ts';
 export { DataDirectory, ENTRY_CACHE_BYTES, openDataDirectory } from './directory/data-directory.ts';
 export type { DataDirectoryOptions } from './directory/data-directory.ts';
 export { readIdentity } from './directory/identity.ts';
-export { markServedWithJwt, wasServedWithJwt } from './directory/jwt-mark.ts';
+export { markServedWith, wasServedWith } from './directory/jwt-mark.ts';
 export { readMirrorFile, writeMirrorFile } from './directory/mirror-file.ts';
 export type { MirrorFile } from './directory/mirror-file.ts';
 export { beginRecovery, finishRecovery, openForRecovery } from './directory/recovery.ts';

@@ -38,6 +38,8 @@ export interface JwtSettings {
   /** What the issuer calls each role. */
   readonly roleNames: Readonly<Record<TokenRole, string>>;
   readonly tenantClaim: string | undefined;
+  /** The operator has stated that tokens need no tenant claim. */
+  readonly waivesTenantClaim?: true;
   /** Set when tokens need the tenant claim: the name of the one role that does not. */
   readonly clusterAdminName: string | undefined;
 }
@@ -130,6 +132,7 @@ export function readJwt(environment: Environment): JwtSettings | undefined {
       'write-only': text('JWT_ROLE_WRITE_ONLY', 'write-only'),
     },
     tenantClaim: readText(environment, 'JWT_TENANT_CLAIM'),
+    ...(!readBoolean(environment, 'JWT_TENANT_REQUIRED', true) && { waivesTenantClaim: true }),
     clusterAdminName: isTenantRequired(environment)
       ? text('JWT_ROLE_CLUSTER_ADMIN', 'cluster-admin')
       : undefined,

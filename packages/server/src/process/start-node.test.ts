@@ -81,6 +81,19 @@ test(
   TEST_MS_MAX,
 );
 
+test(
+  'data that was served with a tenant claim is served without it only if JWT_TENANT_REQUIRED says so',
+  async () => {
+    const jwt = { JWT_ENABLED: 'true', JWT_SECRET: 'secret' };
+    await stop(await start({ ...jwt, JWT_TENANT_CLAIM: 'org' }));
+    await expect(start(jwt)).rejects.toThrow(/JWT_TENANT_CLAIM.*JWT_TENANT_REQUIRED=false/);
+    await stop(await start({ ...jwt, JWT_TENANT_REQUIRED: 'false' }));
+    await stop(await start({ JWT_ENABLED: 'false' }));
+    await stop(await start({ ...jwt, JWT_TENANT_CLAIM: 'org' }));
+  },
+  TEST_MS_MAX,
+);
+
 describe('a node', () => {
   test(
     'stores what it acknowledges, and delivers it after a restart',

@@ -7,10 +7,10 @@ import { DiskGate, guardedScheduler } from '@queen-ts/cluster';
 import type { CredentialSource, HostPort, Member, Scheduler } from '@queen-ts/cluster';
 import type { KafkaListener } from '@queen-ts/kafka';
 import {
-  markServedWithJwt,
+  markServedWith,
   openDataDirectory,
   readMirrorFile,
-  wasServedWithJwt,
+  wasServedWith,
   writeMirrorFile,
 } from '@queen-ts/storage';
 import type { DataDirectory, MirrorFile } from '@queen-ts/storage';
@@ -167,8 +167,14 @@ export async function startNode(
 }
 
 /** A start that has lost its variables must not open the data to everybody. */
-function refuseLostJwt({ isJwtStated, dataDirectory }: Config): void {
-  if (isJwtStated || !wasServedWithJwt(dataDirectory)) return;
+function refuseLostJwt({ jwt, isJwtStated, dataDirectory }: Config): void {
+  const lacksClaim = jwt !== undefined && jwt.tenantClaim === undefined && !jwt.waivesTenantClaim;
+  if (lacksClaim && wasServedWith(dataDirectory, 'tenant-claim')) {
+    throw new StartRefusal(
+      `${dataDirectory}: this data was served with tenants, but JWT_TENANT_CLAIM is not set: set it, or JWT_TENANT_REQUIRED=false to put all tokens into the default tenant, where every admin administers the cluster`,
+    );
+  }
+  if (isJwtStated || !wasServedWith(dataDirectory, 'jwt')) return;
   throw new StartRefusal(
     `${dataDirectory}: this data was served with authentication, but JWT_ENABLED is not set: set JWT_ENABLED=true with its key, or JWT_ENABLED=false to serve it without tokens`,
   );
@@ -233,7 +239,8 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
   let member: Member;
   let standby: Standby | undefined;
   try {
-    if (config.jwt !== undefined) await markServedWithJwt(directory.path);
+    if (config.jwt !== undefined) await markServedWith(directory.path, 'jwt');
+    if (config.jwt?.tenantClaim !== undefined) await markServedWith(directory.path, 'tenant-claim');
     const mirrorFile = await readMirrorFile(directory.path);
     member = await openMember(config, {
       ...parts,
