@@ -80,8 +80,11 @@ export class Overtaken {
       }
     }
     if (this.#count <= RANGES_MAX) return;
+    // Groups below half of the average keep theirs. The others always have enough to give up.
+    const countMin = this.#count / this.#groups.size / 2;
     for (const [oldest, { count }] of this.#groups) {
       if (this.#count <= (RANGES_MAX * 7) / 8) break;
+      if (count < countMin) continue;
       this.#groups.delete(oldest);
       this.#count -= count;
     }

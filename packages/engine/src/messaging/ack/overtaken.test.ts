@@ -70,3 +70,12 @@ test('a busy group forgets its own oldest ranges, and not those of another', () 
   for (let group = 3; group < 70_000; group += 1) overtaken.add(group, 1, [range]);
   expect(overtaken.of(1, 1)).toBeUndefined();
 });
+
+test('busy groups do not push out the ranges of a quiet one', () => {
+  const overtaken = new Overtaken();
+  const range = { leaseId: [1, 2, 3, 4], from: 0, toExclusive: 1 };
+  const many = Array.from({ length: 1000 }, () => range);
+  overtaken.add(1, 1, [range]);
+  for (let group = 2; group <= 200; group += 1) overtaken.add(group, 1, many);
+  expect([1, 2, 200].map((group) => overtaken.of(group, 1)?.length)).toEqual([1, undefined, 1000]);
+});
