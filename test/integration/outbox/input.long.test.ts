@@ -105,30 +105,25 @@ test.each([
   expect((await outbox.status(pool)).pending).toBe(0);
 });
 
-test("a URL's schema names the table, unless that has a schema of its own", async () => {
-  const { relay, json, run, pool, database, add, stored, errors } = await startOutbox(postgres);
-  const url = `${database}?schema=My%20App&connection_limit=5&pgbouncer=true`;
-  expect((await run(`outbox status --database ${url}`)).error).toContain('outbox install');
-  await outbox.install(url);
-  await pool.query(
-    `INSERT INTO "queen_outbox_My App".queen_outbox (queue, partition, payload) VALUES ('q', 'a', '1'), ('q', 'a', '2')`,
-  );
-  await add('a', 0);
-  expect(await json(`outbox status --database ${url}`)).toMatchObject({ pending: 2 });
-  expect(await new Outbox({ table: 'queen_outbox.queen_outbox' }).status(url)).toMatchObject({
-    pending: 1,
-  });
-  await relay(undefined, { database: url });
-  await eventually('the rows', async () => (await outbox.status(url)).pending === 0);
+test("a URL's schema that the search path does not follow needs the table's full name", async () => {
+  const { relay, run, pool, database, connect, stored, errors } = await startOutbox(postgres);
+  const url = `${database}?schema=app&connection_limit=5&pgbouncer=true`;
+  const advice = /schema\.name.*has queen_outbox\.queen_outbox\)/;
+  for (const command of ['install', 'status'])
+    expect((await run(`outbox ${command} --database ${url}`)).error).toMatch(advice);
+  await expect(relay(undefined, { database: url })).rejects.toThrow(advice);
+  await expect(new Outbox({ table: 'events' }).install(url)).rejects.toThrow('schema.name');
+  const named = new Outbox({ table: 'app.queen_outbox' });
+  await named.install(url);
+  await named.send(await connect(), 'q', 1, { partition: 'a' });
+  await relay(undefined, { of: named, database: url });
+  await eventually('the row', async () => (await named.status(pool)).pending === 0);
   expect([await stored(), errors]).toEqual([
-    [1, 2],
+    [1],
     [expect.stringContaining('queen_outbox.queen_outbox')],
   ]);
-});
-
-test('a relay refuses an outbox outside the schema of its URL', async () => {
-  const { relay, database } = await startOutbox(postgres);
-  await expect(relay(undefined, { database: `${database}?schema=app` })).rejects.toThrow('app');
+  const followed = `${url}&options=-c%20search_path%3Dapp`;
+  expect(await outbox.status(followed)).toMatchObject({ relay: expect.any(String) });
 });
 
 test('a URL may have several hosts', async () => {

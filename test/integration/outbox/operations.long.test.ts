@@ -153,13 +153,16 @@ test('relays follow a failover to a streaming replica, and repeat nothing', asyn
   expect(await stored()).toEqual(range(5000));
 });
 
-test('the relays of a database and of its dump name the cure, which works', async () => {
-  const [original, other] = [await ownServer(), await ownServer()];
-  const { relay, add, left, stored, database, errors } = await startOutbox(async () => original);
+test("the relays of a database and of a copy of its server's files name the cure, which works", async () => {
+  const original = await ownServer();
+  const { relay, add, left, stored, database, errors, pool } = await startOutbox(async () => original);
   await relay();
-  const copy = await other.database();
-  await other.tool('pg_dump', '-Fc', '-f', 'dump', database);
-  await other.tool('pg_restore', '-d', copy, 'dump');
+  const other = await original.replica();
+  onTestFinished(() => other.close());
+  await other.promote();
+  await pool.query('ALTER SYSTEM RESET synchronous_standby_names');
+  await pool.query('SELECT pg_reload_conf()');
+  const copy = withHosts(database, other.port);
   const client = new Client(copy);
   await client.connect();
   onTestFinished(() => client.end());
@@ -180,6 +183,41 @@ test('the relays of a database and of its dump name the cure, which works', asyn
     range(count),
     range(count),
     0,
+  ]);
+});
+
+test('a restored dump gets a receipt of its own, and does not repeat the last batch', async () => {
+  const other = await ownServer();
+  const { relay, add, left, stored, database, pool, connect } = await startOutbox(postgres);
+  const copy = database.replace(/:\d+\//, `:${other.port}/`);
+  // The dump has a row that the broker has stored, because its relay could not delete it.
+  const holder = await connect();
+  await add('a', 'first');
+  await holder.query('BEGIN; SELECT FROM queen_outbox.queen_outbox FOR UPDATE');
+  const original = await relay();
+  const deleting = `SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'`;
+  await eventually('the deletion', async () => (await pool.query(deleting)).rowCount! > 0);
+  await other.tool('pg_dump', '-Fc', '-f', 'dump', database);
+  await other.tool('pg_restore', '-C', '-d', copy.replace(/\w+$/, 'postgres'), 'dump');
+  const client = new Client(copy);
+  await client.connect();
+  onTestFinished(() => client.end());
+  const ofCopy = await relay(undefined, { database: copy });
+  const sentOfCopy = () =>
+    eventually('the copy', async () => (await outbox.status(client)).pending === 0, 30_000);
+  await sentOfCopy();
+  await holder.query('COMMIT');
+  await left();
+  const failures = () => [original, ofCopy].map((it) => metric(it, 'failures_total'));
+  const before = failures();
+  for (const i of range(5)) {
+    await Promise.all([add('a', i), outbox.send(client, 'q', i, { partition: 'b' })]);
+    await Promise.all([left(), sentOfCopy()]);
+  }
+  expect([await stored(), await stored('b'), failures()]).toEqual([
+    ['first', ...range(5)],
+    range(5),
+    before,
   ]);
 });
 
@@ -208,7 +246,7 @@ default_pool_size = ${mode === 'session' ? 20 : 2}\n`);
     await outbox.install(url);
     const pool = new Pool({ connectionString: url });
     onTestFinished(() => pool.end());
-    const [first] = [
+    const [first, second] = [
       await relay(undefined, { database: url }),
       await relay(undefined, { database: url }),
     ];
@@ -223,6 +261,13 @@ default_pool_size = ${mode === 'session' ? 20 : 2}\n`);
       if (i === 2) await first.close();
     }
     await left();
+    await second.close();
+    await client.query('DROP INDEX queen_outbox.queen_outbox_turns');
+    const unmarked = withHosts(database, port);
+    if (mode === 'transaction')
+      for (const it of [url, unmarked])
+        await expect(outbox.upgrade(it)).rejects.toThrow('connect to PostgreSQL directly');
+    await outbox.upgrade(mode === 'session' ? unmarked : database);
     // No setting of the relay reaches the application's transactions.
     const { rows } = await client.query(
       `SELECT current_setting('enable_sort') || current_setting('statement_timeout') AS it`,

@@ -52,7 +52,11 @@ export function transactionQueryOf(connection: AnyDatabase): Query {
 function queryWith(driver: Driver): Query {
   return async (text, value) => {
     const result = await driver.run(text, value === undefined ? [] : [value]);
-    return Array.isArray(result) ? result : ((Object(result) as Shape)['rows'] as unknown[]);
+    const rows: unknown = Array.isArray(result) ? result : (Object(result) as Shape)['rows'];
+    if (Array.isArray(rows)) return rows;
+    throw invalidArgument(
+      'the connection has given no list of rows, so it may not have run the statement: pass one whose query(text, values) resolves with a list or { rows }',
+    );
   };
 }
 
@@ -73,11 +77,22 @@ function driverOf(database: unknown): Driver {
         return it['executeQuery']({ sql, parameters, query, queryId: { queryId: 'outbox' } });
       },
     };
+  // Prisma 8 runs plans.
+  if (has('query') && has('execute') && typeof it['raw']?.sql === 'function')
+    return {
+      advice: has('runtime') && inCallback,
+      run: (text, values) => runAsPlan(it, text, values),
+    };
   if (has('raw') && has('queryBuilder'))
     return {
       advice: !it['isTransaction'] && inCallback,
       run: (text, values) => it['raw'](text.replace('$1', '?'), values),
     };
+  // Neon's `unsafe()` only marks text for a template, and its `query()` commits each statement at once.
+  if (has('unsafe') && has('transaction') && !has('begin'))
+    throw invalidArgument(
+      "Neon's HTTP driver has no open transaction for the outbox to join: use a client of its Pool, or drizzle-orm/neon-serverless",
+    );
   if (has('unsafe'))
     return {
       advice:
@@ -105,8 +120,24 @@ function driverOf(database: unknown): Driver {
       advice: inCallback,
       run: (text, bind) => it['query'](text, { type: 'SELECT', ...(bind.length > 0 && { bind }) }),
     };
-  const advice = 'idleCount' in it ? 'pool.connect()' : isPoolOfOrm(it) && inCallback;
+  const advice = it['idleCount'] !== undefined ? 'pool.connect()' : isPoolOfOrm(it) && inCallback;
   return { advice, run: (text, values) => it['query'](text, values) };
+}
+
+/** A plan names the columns of its result, so each row comes as one JSON text. */
+async function runAsPlan(prisma: Shape, text: string, values: string[]): Promise<unknown[]> {
+  const statementOf = (sql: string): Shape => {
+    const at = values.length === 0 ? -1 : sql.lastIndexOf('$1');
+    const parts = at < 0 ? [sql] : [sql.slice(0, at), sql.slice(at + 2)];
+    return prisma['raw'].sql(Object.assign(parts, { raw: parts }), ...values) as Shape;
+  };
+  if (/^(INSERT|DO)\b/.test(text)) {
+    await prisma['execute'](statementOf(text)['affectedCount']().build());
+    return [];
+  }
+  const select = statementOf(`SELECT to_json(result)::text AS row FROM (${text}) result`);
+  const rows = await prisma['query'](select['returnsRow']({ row: 'pg/text@1' }).build());
+  return (rows as { row: string }[]).map(({ row }) => JSON.parse(row) as unknown);
 }
 
 /** The database object of pg-promise, TypeORM's `DataSource`, or a manager or repository that has no query runner. */

@@ -15,13 +15,16 @@ import { queryOf, transactionQueryOf } from './drivers.ts';
 import type { AnyDatabase, Query } from './drivers.ts';
 import { insertRows } from './insert.ts';
 import type { NewRow } from './insert.ts';
-import { withConnection } from './postgres.ts';
+import { isShared, withConnection } from './postgres.ts';
+import type { PostgresClient } from './postgres.ts';
 import { startRelay } from './relay.ts';
 import type { Relay, RelayOptions } from './relay.ts';
+import { timeLimit } from './sql.ts';
 import { readStatus } from './status.ts';
 import type { OutboxStatus } from './status.ts';
 import {
   installationOf,
+  isUpgraded,
   locate,
   PRIORITY_HEADER,
   schemaOf,
@@ -32,6 +35,9 @@ import type { Table } from './table.ts';
 import { prismaOptionsOf } from './url.ts';
 
 const SENT_POLL = { baseMs: 5, capMs: 500 };
+
+const NO_POOLER =
+  'the upgrade needs a session of its own, which a pooler in transaction mode does not give: connect to PostgreSQL directly, without pgbouncer=true';
 
 const SEND_OPTIONS = ['partition', 'headers', 'transactionId', 'priority'];
 const SUBMIT_OPTIONS = [
@@ -82,14 +88,12 @@ type Submitted = { readonly id: string };
  * await client.query('COMMIT');
  */
 export class Outbox {
-  readonly #name: string | undefined;
   readonly #table: Table;
   readonly #telemetry: Telemetry | undefined;
 
   constructor(options: OutboxOptions = {}) {
     knownKeys('Outbox', options, ['table', 'openTelemetry']);
-    this.#name = options.table ?? undefined;
-    this.#table = tableNamed(this.#name);
+    this.#table = tableNamed(options.table ?? undefined);
     this.#telemetry = options.openTelemetry && new Telemetry(options.openTelemetry, []);
   }
 
@@ -106,16 +110,19 @@ export class Outbox {
 
   /**
    * Adds what a table of 0.5.0 lacks, and blocks neither writers nor relays. It waits for the transactions that are open.
-   * `database` is a URL or the options of a `pg.Client`, and must not be a pooler in transaction mode.
+   * `database` is a URL or the options of a `pg.Client`, and a pooler in transaction mode is refused.
    */
   async upgrade(database: string | object): Promise<void> {
     checkOwnDatabase(database);
-    const table = this.#tableIn(database);
-    await withConnection(
-      database,
-      async (it) => upgradeTable(it, await locate(table, queryOf(it))),
-      { query_timeout: 0 },
-    );
+    if (prismaOptionsOf(database).isPooled) throw invalidArgument(NO_POOLER);
+    const upgrade = async (client: PostgresClient): Promise<void> => {
+      const query = ownQueryOf(client);
+      const table = await locate(this.#tableIn(database), query);
+      if ((await query(`SELECT WHERE ${isUpgraded(table)}`)).length > 0) return;
+      if (await isShared(client, database)) throw invalidArgument(NO_POOLER);
+      await upgradeTable(client, table);
+    };
+    await withConnection(database, upgrade, { queryMs: 0 });
   }
 
   /** Adds messages in their order, with one `INSERT`. */
@@ -203,7 +210,7 @@ export class Outbox {
   }
 
   #tableIn(database: unknown): Table {
-    return tableNamed(this.#name, prismaOptionsOf(database).schema);
+    return { ...this.#table, urlSchema: prismaOptionsOf(database).schema };
   }
 
   #newRow(
@@ -269,10 +276,11 @@ async function withQuery<T>(
   use: (query: Query) => Promise<T>,
 ): Promise<T> {
   if (typeof database !== 'string') return use(queryOf(database));
-  return withConnection(database, async (client) => {
-    // The statements are bounded, and a limit that is meant for the application's requests may be shorter.
-    const text = (sql: string): string =>
-      `SET LOCAL statement_timeout = '1 min'; SET LOCAL jit = off; ${sql}`;
-    return use(async (sql) => [await client.query(text(sql))].flat().at(-1)!.rows);
-  });
+  return withConnection(database, (client) => use(ownQueryOf(client)));
+}
+
+/** The statements are bounded, and a limit that is meant for the application's requests may be shorter. */
+function ownQueryOf(client: PostgresClient): Query {
+  return async (sql) =>
+    [await client.query(`${timeLimit(60_000)} SET LOCAL jit = off; ${sql}`)].flat().at(-1)!.rows;
 }

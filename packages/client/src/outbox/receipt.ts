@@ -31,21 +31,48 @@ interface Response {
   }[];
 }
 
+interface Page {
+  readonly rows: readonly { readonly key: string; readonly value: unknown }[];
+  readonly truncated: boolean;
+  readonly nextAfter: string | null;
+}
+
 /** The receipt of one outbox, and the version that the next batch expects. */
 export class Receipt {
   readonly #access: BrokerAccess;
-  readonly #address: { readonly ns: string; readonly key: string };
+  readonly #key: string;
+  #address: { readonly ns: string; readonly key: string };
   #version = 0;
 
   constructor(access: BrokerAccess, key: string) {
     this.#access = access;
+    this.#key = key;
     this.#address = { ns: NAMESPACE, key };
+  }
+
+  /**
+   * Chooses the receipt, and must come first. The first place that used the outbox's key keeps it, and a copy of the
+   * database gets a receipt of its own. Returns those of the other places, since a database that has moved may still have their rows.
+   */
+  async open(place: string): Promise<RowSet[]> {
+    const [ns, originKey] = [NAMESPACE, `${this.#key}/origin`];
+    const found = new Map<string, unknown>();
+    let page: Page | undefined;
+    do {
+      const after = page?.nextAfter ?? undefined;
+      page = await this.#run<Page>({ op: 'getPrefix', ns, prefix: this.#key, after });
+      for (const { key, value } of page.rows) found.set(key, value);
+    } while (page.truncated);
+    const claim = { op: 'putIfAbsent', ns, key: originKey, value: place, forever: true };
+    const origin = found.get(originKey) ?? (await this.#run<{ value: unknown }>(claim)).value;
+    if (origin !== place) this.#address = { ns, key: `${this.#key}/${place}` };
+    for (const key of [originKey, this.#address.key]) found.delete(key);
+    return [...found.values()] as RowSet[];
   }
 
   /** The rows of the last batch that was stored. The caller must delete them before it reads the next batch. */
   async read(): Promise<RowSet> {
-    const body = JSON.stringify([{ op: 'get', ...this.#address }]);
-    const { version, value } = (await this.#post<Response>(api`/kv`, body)).results[0]!;
+    const { version, value } = await this.#run<Response['results'][0]>({ op: 'get', ...this.#address });
     this.#version = version ?? 0;
     return value ?? {};
   }
@@ -103,6 +130,10 @@ export class Receipt {
     const isComplete = (row: Row): boolean =>
       dependenciesOf(row).every((id) => ids.has(id) && BigInt(id) < BigInt(row.id));
     return jobs.map((row) => encode(row, canFail && isComplete(row))).join();
+  }
+
+  async #run<T>(operation: object): Promise<T> {
+    return (await this.#post<{ results: T[] }>(api`/kv`, JSON.stringify([operation]))).results[0]!;
   }
 
   #post<T>(path: string, body: string): Promise<T> {

@@ -30,7 +30,7 @@ const BACKOFF = { baseMs: 100, capMs: 2000 };
 /** Most attempts to connect are short, so that a silent host costs little. The others give a slow one its time. */
 const CONNECT = { shortMs: 3000, longMs: 10_000, longEvery: 8 };
 
-/** A takeover causes one conflict over the receipt. Two within this time point to a copy of the database. */
+/** A takeover causes one conflict over the receipt. Two within this time point to a copy of the server's files. */
 const CONFLICT_MS = 60_000;
 
 /** How long `close()` waits for a database that does not respond. */
@@ -201,11 +201,11 @@ class RelayLoop implements Relay {
     );
   }
 
-  /** Writers that do not know the URL's `schema`, or name no schema, may use a table of the same name in the search path. */
+  /** Writers that name a table without its schema may use a table of the same name in the search path. */
   async #reportOtherTable(): Promise<void> {
-    const [table, { table: named, database }] = [this.#table, this.#settings];
-    if (named.home === undefined && prismaOptionsOf(database).schema === undefined) return;
-    const ofWriters = named.home === undefined ? 'NULL' : tableNamed(undefined).home;
+    const [table, { table: named }] = [this.#table, this.#settings];
+    if (named.home === undefined && named.urlSchema === undefined) return;
+    const ofWriters = tableNamed(undefined).home;
     const [other] = await this.#database!.session.run<{ schema: string }>(`
       SELECT relnamespace::regnamespace::text AS schema FROM pg_class
       WHERE relname = '${table.name}' AND (pg_table_is_visible(oid) OR relnamespace = to_regnamespace(quote_ident(${ofWriters}))) AND oid <> ${literal(table.rows)}::regclass`);
@@ -243,8 +243,8 @@ class RelayLoop implements Relay {
   async #connect(): Promise<void> {
     const isLong = this.#failures % CONNECT.longEvery === 0;
     const postgres = await this.#connector.connect({
-      connectionTimeoutMillis: isLong ? CONNECT.longMs : CONNECT.shortMs,
-      query_timeout: 0,
+      connectMs: isLong ? CONNECT.longMs : CONNECT.shortMs,
+      queryMs: 0,
     });
     for (const event of ['notification', 'error'] as const)
       postgres.on(event, () => this.#wake.abort());

@@ -68,7 +68,7 @@ export class Sender {
   /** Handles the next rows. False if there were none. */
   async step(): Promise<boolean> {
     const { store } = this.#host;
-    if (!this.#isFenced) await this.#fence();
+    if (!this.#isFenced) await this.#start();
     const count = this.#batchRows;
     const oldest = await store.oldest(count);
     if (oldest.length === 0) {
@@ -197,6 +197,13 @@ export class Sender {
     counts.sent += Math.max(0, (await store.delete(set)) - duplicates);
     counts.duplicates += duplicates;
     return undefined;
+  }
+
+  async #start(): Promise<void> {
+    const { store } = this.#host;
+    for (const set of await this.#receipt.open(await store.place()))
+      if (Object.keys(set).length > 0) await store.delete(set);
+    await this.#fence();
   }
 
   /** Deletes the rows of the last batch that was stored, and makes every request that is still on its way fail. */

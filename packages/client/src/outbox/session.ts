@@ -3,6 +3,7 @@
 
 import { SYSTEM_TIMERS } from '../platform/time.ts';
 import type { PostgresClient } from './postgres.ts';
+import { timeLimit } from './sql.ts';
 
 const TIMEOUT_MS = { min: 3000, max: 60_000 };
 
@@ -14,12 +15,14 @@ const REPORT_MS = 500;
 
 const QUERY_CANCELED = '57014';
 
+/** The relay must cause no serialization failure. */
+const ISOLATION = 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED;';
+
 /**
- * The relay must cause no serialization failure. The table's size changes faster than its statistics, so the planner is
+ * The table's size changes faster than its statistics, so the planner is
  * told to use the indexes. A deletion must be durable before the broker forgets that its rows were sent.
  */
-const SETTINGS = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-  SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off;
+const SETTINGS = `SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off;
   SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';`;
 
 /** How long a statement may take: seconds, to notice a silent connection, and longer on a database that is slow. */
@@ -77,8 +80,8 @@ export class Session {
       this.close();
     });
     try {
-      // It replaces a limit that is meant for the application, and ends a statement that the relay has given up.
-      const text = `SET LOCAL statement_timeout = ${ms}; ${SETTINGS} ${statements.join(';')}`;
+      // The limit ends a statement that the relay has given up.
+      const text = `${ISOLATION} ${timeLimit(ms)} ${SETTINGS} ${statements.join(';')}`;
       // For several statements, `pg` gives a list of results.
       const results = [await this.#client.query(text)].flat();
       this.#timeout.onResponse(SYSTEM_TIMERS.now() - startMs);

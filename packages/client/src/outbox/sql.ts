@@ -8,6 +8,20 @@ export function literal(text: string): string {
   return `E'${text.replaceAll('\0', ' ').replaceAll(/['\\]/g, '$&$&')}'`;
 }
 
+/**
+ * Statements that give the rest of their transaction this long, in place of limits that are meant for the application.
+ * `statement_timeout` does not end a server that waits to write to a frozen client, and `tcp_user_timeout` needs Linux.
+ */
+export function timeLimit(ms: number): string {
+  return `SET LOCAL statement_timeout = ${ms}; ${noTransactionTimeout(true)};
+    SELECT set_config('tcp_user_timeout', '${ms}', true) WHERE version() LIKE '%linux%';`;
+}
+
+/** A statement that lifts the limit that PostgreSQL has from 17, for the transaction or the session. */
+export function noTransactionTimeout(isLocal: boolean): string {
+  return `SELECT set_config('transaction_timeout', '0', ${isLocal}) WHERE current_setting('transaction_timeout', true) <> '0'`;
+}
+
 /** An array of row ids. */
 export function idArray(ids: readonly string[]): string {
   return `${literal(`{${ids.join()}}`)}::bigint[]`;

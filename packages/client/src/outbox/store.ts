@@ -111,6 +111,17 @@ export class Store {
     return row.key;
   }
 
+  /** Names the server, the database and the table. A streaming replica has the same place, and a restored dump another. */
+  async place(): Promise<string> {
+    const mayRead = `SELECT WHERE has_function_privilege('pg_control_system()', 'EXECUTE')`;
+    const isKnown = (await this.#session.run(mayRead)).length > 0;
+    const server = isKnown ? '(pg_control_system()).system_identifier' : '0';
+    const [row] = await this.#session.run<{ place: string }>(`
+      SELECT concat_ws('-', ${server}, oid, ${literal(this.table.relay)}::regclass::oid) AS place
+      FROM pg_database WHERE datname = current_database()`);
+    return row!.place;
+  }
+
   async endLease(): Promise<void> {
     await this.#session.run(
       `UPDATE ${this.table.relay} SET held_until = '-infinity' WHERE holder = ${this.#holder}`,

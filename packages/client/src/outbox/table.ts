@@ -3,7 +3,7 @@
 import { invalidArgument } from '../errors.ts';
 import type { Query } from './drivers.ts';
 import type { PostgresClient } from './postgres.ts';
-import { literal } from './sql.ts';
+import { literal, noTransactionTimeout } from './sql.ts';
 
 /** PostgreSQL cuts names at 63 bytes, and the table's gets suffixes. */
 const TABLE_NAME = /^(?:([a-z_][a-z0-9_]{0,62})\.)?([a-z_][a-z0-9_]{0,49})$/;
@@ -29,13 +29,14 @@ export interface Table {
   readonly turns: string;
   /** Only until {@link locate} has found the default table: SQL for the name of its schema. */
   readonly home?: string;
+  /** Only until {@link locate} has compared it with the search path: the `schema` of the database's URL. */
+  readonly urlSchema?: string | undefined;
 }
 
-/** A name without a schema is in `defaultSchema`, or else in the search path. Throws `invalid_argument`. */
-export function tableNamed(text: string | undefined, defaultSchema?: string): Table {
-  if (text === undefined) return { ...tableNamed(DEFAULT_NAME), home: homeOf(defaultSchema) };
-  const [, schemaName = defaultSchema, name] =
-    (typeof text === 'string' && TABLE_NAME.exec(text)) || [];
+/** A name without a schema is in the search path. Throws `invalid_argument`. */
+export function tableNamed(text: string | undefined, inSchema?: string): Table {
+  if (text === undefined) return { ...tableNamed(DEFAULT_NAME), home: homeOf() };
+  const [, schemaName = inSchema, name] = (typeof text === 'string' && TABLE_NAME.exec(text)) || [];
   if (name === undefined)
     throw invalidArgument('table must be a name or schema.name, of at most 50 of a-z, 0-9 and "_"');
   const schema = schemaName && `"${schemaName.replaceAll('"', '""')}"`;
@@ -53,8 +54,8 @@ export function tableNamed(text: string | undefined, defaultSchema?: string): Ta
  * The default table is outside the application's schema, where migration tools would drop it. Applications that share a
  * database keep separate outboxes: each schema has its own. A table that exists in the application's schema stays in use.
  */
-function homeOf(schema: string | undefined): string {
-  const path = schema === undefined ? 'current_schemas(false)' : `ARRAY[${literal(schema)}::name]`;
+function homeOf(): string {
+  const path = 'current_schemas(false)';
   const own = (of: string): string =>
     `('${DEFAULT_NAME}' || coalesce('_' || nullif(${of}, 'public'), ''))::name`;
   return `coalesce((
@@ -66,9 +67,22 @@ function homeOf(schema: string | undefined): string {
 
 /** Finds where the default table is, or belongs. The answer is not kept: the next call may have another database or search path. */
 export async function locate(table: Table, query: Query): Promise<Table> {
+  if (table.schema === undefined && table.urlSchema !== undefined) await checkUrlSchema(table, query);
   if (table.home === undefined) return table;
   const [row] = await query(`SELECT ${table.home} AS home`);
   return tableNamed(table.name, (row as { home: string }).home);
+}
+
+/** Some writers follow a URL's `schema`, as Prisma 6 does, and others the search path, as Prisma 7 and `pg` do. */
+async function checkUrlSchema({ name, urlSchema }: Table, query: Query): Promise<void> {
+  if ((await query(`SELECT 1 WHERE current_schema() = ${literal(urlSchema!)}`)).length > 0) return;
+  const found = await query(`SELECT relnamespace::regnamespace::text || '.' || relname AS name
+    FROM pg_class WHERE relname = '${name}' AND relkind IN ('r', 'p') ORDER BY 1 LIMIT 10`);
+  const names = found.map((it) => (it as { name: string }).name).join(', ');
+  throw invalidArgument(
+    `the URL has schema=${urlSchema}, but the search path begins elsewhere, so writers may use another table: ` +
+      `give writers, relays and commands the same table as schema.name, with the option table or --table${names && ` (the database has ${names})`}`,
+  );
 }
 
 /** SQL for: the table has the index {@link Table.turns}, and that is complete. */
@@ -179,18 +193,20 @@ export function installationOf(table: Table): string {
 END`)}`;
 }
 
-/** Builds the missing index while writers and relays go on. It replaces what an interrupted build has left. */
+/**
+ * Builds the missing index while writers and relays go on. It replaces what an interrupted build has left.
+ * The session must be the client's own, because its settings and a lock stay.
+ */
 export async function upgradeTable(client: PostgresClient, table: Table): Promise<void> {
   const holds = async (condition: string): Promise<boolean> =>
     (await client.query(`SELECT WHERE ${condition}`)).rows.length > 0;
-  if (await holds(isUpgraded(table))) return;
+  await client.query(`SET statement_timeout = 0; SET lock_timeout = 0; ${noTransactionTimeout(false)}`);
   if (
     !(await holds(
       `pg_try_advisory_lock(${literal(table.rows)}::regclass::oid::int, hashtext('queen-ts upgrade'))`,
     ))
   )
     throw new Error('another process is upgrading the outbox: wait for it to end');
-  await client.query('SET statement_timeout = 0; SET lock_timeout = 0');
   if (await holds(isUpgraded(table))) return;
   await client.query(`DROP INDEX CONCURRENTLY IF EXISTS ${table.turns}`);
   await client.query(`CREATE INDEX CONCURRENTLY ${turnsIndex(table)}`);

@@ -41,3 +41,33 @@ test.each([
 ])('%s with %j is read as psql does', async (address, env) => {
   expect(await isVerified(address, env)).toBe(false);
 });
+
+test.each([
+  ['u:a#b?c@d%2F%@h:1/d', { user: 'u', password: 'a#b?c@d/%', host: 'h', port: '1', database: 'd' }],
+  ['h:1?user=a@b&password=c+d', { user: 'a@b', password: 'c+d', host: 'h', port: '1' }],
+  ['u:p@h?application_name=a@b', { password: 'p', host: 'h', application_name: 'a@b' }],
+  ['[::1]/a%20b?connection_limit=5&gssencmode=disable', { host: '::1', database: 'a b' }],
+])('%s has its parts', async (address, parts) => {
+  expect((await candidatesOf(`postgres://${address}`))[0]![0]).toMatchObject(parts);
+});
+
+test.each([
+  ['service=shop', 'does not support service'],
+  ['hostaddr=127.0.0.1', 'does not support hostaddr'],
+  ['sslmod=require', 'does not support sslmod'],
+  ['gssencmode=require', 'must be one of disable, prefer'],
+  ['channel_binding=required', 'must be one of disable, prefer, require'],
+  ['require_auth=md5,!none', 'require_auth must list'],
+  ['sslcrl=list.pem', 'sslcrl'],
+])('%s is refused, also in the options of a pool', async (query, problem) => {
+  const url = `postgres://h/d?${query}`;
+  for (const database of [url, { connectionString: url }])
+    await expect(candidatesOf(database)).rejects.toThrow(problem);
+});
+
+test('what would reach another server is refused', async () => {
+  await expect(candidatesOf('host=h dbname=d')).rejects.toThrow('must have the form');
+  await expect(candidatesOf('postgres://u:a/b@h/d')).rejects.toThrow('%2F');
+  vi.stubEnv('PGSERVICE', 'shop');
+  await expect(candidatesOf('postgres:///')).rejects.toThrow('PGSERVICE');
+});
