@@ -205,3 +205,20 @@ test('TSV has doubtful points and bare quotes, and a header of plain text is sho
   ]);
   expect((await push('Ada,Rome\nBob,Oslo\n')).error).toMatch(/header is on line 1: .*Ada.*Rome/);
 });
+
+test('an option finds its column in another case, unless two are alike', async () => {
+  const { push } = await startPushing();
+  const options = '--type amount=number --partition-key customer_id';
+  expect((await push('Customer ID,AMOUNT\nacme,5\n', { options })).stored).toEqual([
+    '{"Customer ID":"acme","AMOUNT":5}',
+  ]);
+  const { error } = await push('Amount,AMOUNT\n4,5\n', { options });
+  expect(error).toContain('there is no column "amount"');
+});
+
+test("the broker's warning about a partition's name is shown once", async () => {
+  const { push } = await startPushing();
+  const options = '--partition-key customer --batch 1';
+  const { code, error } = await push('id,customer\n1,acme\n2,acme \n3,acme \n', { options });
+  expect([code, error.match(/"acme " starts or ends with white space/g)?.length]).toEqual([0, 1]);
+});

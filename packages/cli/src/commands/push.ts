@@ -237,14 +237,14 @@ async function readLimits({ queen, out }: Session, { dryRun }: PushOptions): Pro
 
 async function* batchesOf(
   { queue, source, options }: Job,
-  { values }: Payloads,
+  { values, format }: Payloads,
   limits?: PushLimits,
 ): AsyncGenerator<LineItem[]> {
   let skipsLeft = options.skip ?? 0;
   let nextOffset = options.expectedOffset;
   const chunks = readEach(source, values, (line) => {
     if ((skipsLeft -= 1) >= 0) return undefined;
-    const item = readItem(line.text, options);
+    const item = readItem(line.text, options, format === 'csv');
     checkItem(queue, item, limits);
     // Each message has a condition, so that nobody can write between two batches.
     return {

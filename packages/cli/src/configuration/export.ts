@@ -16,8 +16,11 @@ import { exported, readsOf, withoutInherited } from './routes.ts';
 const PAGE_SIZE = 1000;
 const UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
-/** What JSON leaves unescaped, although YAML forbids it or a terminal acts on it. */
-const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g;
+/** What JSON leaves unescaped, although YAML forbids it, a terminal acts on it, or it looks like a space. */
+const UNPRINTABLE = /[\u007f-\u00a0\u2028\u2029\ufeff\ufffe\uffff]/g;
+
+/** Without quotes, `apply` may take such text for a comment or for typographic quotes. */
+const LIKE_A_SLIP = /"(true|false|null|-?[\d.]+)?\s*\/[/*]|"[“„‘]/;
 
 /** Yields one YAML document for each queue, each group with a mode, limits or a filter, each pool, each schedule, and each declared ephemeral queue. */
 export async function* exportAll(queen: Queen): AsyncGenerator<string> {
@@ -112,7 +115,8 @@ async function scheduleDocument(queen: Queen, name: string): Promise<string> {
 }
 
 function documentOf(fields: object): string {
-  const needsQuotes = JSON.stringify(fields).search(UNPRINTABLE) >= 0;
+  const json = JSON.stringify(fields);
+  const needsQuotes = json.search(UNPRINTABLE) >= 0 || LIKE_A_SLIP.test(json);
   const type = needsQuotes ? 'QUOTE_DOUBLE' : 'PLAIN';
   return `---\n${escaped(stringify(fields, { lineWidth: 0, blockQuote: false, defaultStringType: type, defaultKeyType: type }))}`;
 }

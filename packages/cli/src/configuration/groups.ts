@@ -11,7 +11,7 @@ import type {
 import { findQueue } from '../commands/lookups.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { checked, isWhole, mapping, oneOf, text, whole } from './yaml-fields.ts';
+import { list, mapping, oneOf, text, whole, wholeIn } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 import { normalText, where as readWhere } from './routes.ts';
 
@@ -32,11 +32,7 @@ export interface GroupManifest extends GroupSettings {
   readonly name: string;
 }
 
-export const positive = checked<number>('a whole number above 0', (it) => isWhole(it) && it !== 0);
-const wholes = checked<number[]>(
-  'a list of whole numbers',
-  (it) => Array.isArray(it) && it.every(isWhole),
-);
+export const positive = wholeIn('a whole number above 0', 1);
 
 export const rate: Field<NonNullable<GroupLimits['rate']>> = (reading, node, name) => {
   const given = mapping({ count: positive, perMs: positive, burst: positive }, 'count', 'perMs')(
@@ -57,8 +53,8 @@ const POP_OPTIONS = mapping<Required<PopModeOptions>>({
   shareWorkers: whole,
   maxDeliveries: whole,
   retryLimit: whole,
-  backoffMs: wholes,
-  expiryBackoffMs: wholes,
+  backoffMs: list(whole),
+  expiryBackoffMs: list(whole),
   lateAck: oneOf('accept', 'reject'),
   deadLetter: oneOf('inherit', 'on', 'off'),
 });

@@ -18,6 +18,7 @@ import { readQuota } from './quotas.ts';
 import type { QuotaManifest } from './quotas.ts';
 import { readSchedule } from './schedules.ts';
 import type { ScheduleManifest } from './schedules.ts';
+import { causeOf, checkSyntax, isJsonFile, withoutComments } from './syntax.ts';
 import { text as readText, texts, valueOf } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
 import { reads as readReads } from './routes.ts';
@@ -73,17 +74,24 @@ async function readManifest(source: Source, found: Map<string, Manifest>): Promi
     for (const line of lines) text += `${line.text}\n`;
     if (text.length > LENGTH_MAX) throw new CliError(`${source.name} exceeds 16 MiB: split it`);
   }
+  const isJson = isJsonFile(source.name, text);
+  if (isJson) text = withoutComments(text);
   const lineCounter = new LineCounter();
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line;
   const lineOf = (node: unknown): number => lineAt(isNode(node) ? (node.range?.[0] ?? 0) : 0);
   const fail: Reading['fail'] = (node, problem) => lineError(source, lineOf(node), problem);
   for (const document of parseAllDocuments(text, { lineCounter, prettyErrors: false })) {
     const [error] = [...document.errors, ...document.warnings];
-    if (error !== undefined) throw lineError(source, lineAt(error.pos[0]), error.message);
+    if (error !== undefined) {
+      const line = lineAt(error.pos[0]);
+      throw lineError(source, line, causeOf(error, text.split('\n', line).at(-1)!));
+    }
+    const reading = { document, lineOf, fail };
+    checkSyntax(reading, text, isJson);
     const { contents } = document;
     if (contents === null || (isScalar(contents) && contents.value === null)) continue;
     for (const node of isSeq(contents) ? contents.items : [contents]) {
-      const it = { ...readObject({ document, lineOf, fail }, node), source, line: lineOf(node) };
+      const it = { ...readObject(reading, node), source, line: lineOf(node) };
       const key = JSON.stringify([
         it.kind,
         it.name,

@@ -7,7 +7,7 @@ import type { Source } from '../input/lines.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
 import { positive, rate } from './groups.ts';
-import { checked, isWhole, list, mapping, text } from './yaml-fields.ts';
+import { list, mapping, text, wholeIn } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 
 const PAGE_SIZE = 1000;
@@ -32,10 +32,7 @@ const pattern: Field<string> = (reading, node, name) => {
   throw reading.fail(node, `${name} must contain {key} exactly once, as in "{key}/*"`);
 };
 
-const weight = checked<number>(
-  `a whole number from 1 to ${WEIGHT_MAX}`,
-  (it) => isWhole(it) && it !== 0 && (it as number) <= WEIGHT_MAX,
-);
+const weight = wholeIn(`a whole number from 1 to ${WEIGHT_MAX}`, 1, WEIGHT_MAX);
 
 const LIMITS = { concurrency: positive, rate };
 

@@ -3,13 +3,11 @@
 import type { Queen } from '@queen-ts/client';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { mapping, oneOf, text, whole } from './yaml-fields.ts';
+import { flag as enabled, mapping, text, whole } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
 
 const KINDS = ['durable', 'kv', 'streams'] as const;
 const PAGE_SIZE = 1000;
-
-const enabled = oneOf(true, false);
 
 const QUOTA = mapping(
   {

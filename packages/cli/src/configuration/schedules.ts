@@ -6,7 +6,7 @@ import { readDuration } from '@queen-ts/client/internal';
 import { compact, stringifyJson } from '../conventions/json.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { json, mapping, oneOf, text, texts } from './yaml-fields.ts';
+import { flag, json, mapping, oneOf, text, texts } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
@@ -27,8 +27,8 @@ const SCHEDULE = mapping(
     timezone: text,
     every: interval,
     missed: oneOf('latest', 'all', 'none'),
-    skipIfUnfinished: oneOf(true, false),
-    job: oneOf(true, false),
+    skipIfUnfinished: flag,
+    job: flag,
     headers: texts,
     payload: json,
   },

@@ -3,6 +3,7 @@
 import { isAlias, isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { Document } from 'yaml';
 import type { CliError } from '../conventions/exit.ts';
+import { flagOf, wholeOf } from '../input/queue-options.ts';
 
 const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/;
 
@@ -20,25 +21,37 @@ export type Field<T> = (reading: Reading, node: unknown, name: string) => T;
 export const text: Field<string> = (reading, node, name) => {
   const given = isScalar(node) && node.value !== null ? node.source : valueOf(reading, node);
   if (typeof given === 'string') return given;
-  throw reading.fail(node, `${name} must be text`);
+  throw reading.fail(node, `${name} must be text${isMap(node) && node.flow ? ': put it in quotes' : ''}`);
 };
 
 /** A value that passes a test. */
 export function checked<T>(expected: string, isValid: (value: unknown) => boolean): Field<T> {
+  return converted(expected, (value) => (isValid(value) ? (value as T) : undefined));
+}
+
+/** A value for which `convert` has a result. */
+function converted<T>(expected: string, convert: (value: unknown) => T | undefined): Field<T> {
   return (reading, node, name) => {
-    const value = valueOf(reading, node);
-    if (isValid(value)) return value as T;
+    const value = convert(valueOf(reading, node));
+    if (value !== undefined) return value;
     throw reading.fail(node, `${name} must be ${expected}`);
   };
 }
 
-export const isWhole = (value: unknown): boolean =>
-  Number.isSafeInteger(value) && (value as number) >= 0;
-export const whole = checked<number>('a whole number, without a unit', isWhole);
+/** A whole number within bounds, with or without quotes. */
+export function wholeIn(expected: string, min: number, max?: number): Field<number> {
+  return converted(expected, (value) => wholeOf(value, min, max));
+}
 
-/** One of some values. */
-export function oneOf<const T>(...values: T[]): Field<T> {
-  return checked(values.join(' or '), (value) => values.includes(value as T));
+export const whole = wholeIn('a whole number, without a unit', 0);
+export const flag = converted('true or false', flagOf);
+
+/** One of some words, in any case. */
+export function oneOf<const T extends string>(...values: T[]): Field<T> {
+  return converted(values.join(' or '), (given) => {
+    const word = typeof given === 'string' ? given.trim().toLowerCase() : undefined;
+    return values.find((it) => it.toLowerCase() === word);
+  });
 }
 
 /** A mapping with these fields and no others. */
@@ -100,7 +113,8 @@ export function valueOf({ document, fail }: Reading, node: unknown): unknown {
     return value;
   } catch (error) {
     // An alias without its anchor, or too many of them.
-    throw fail(node, (error as Error).message);
+    const hint = isAlias(node) ? '. If it is text, put it in quotes' : '';
+    throw fail(node, `${(error as Error).message}${hint}`);
   }
 }
 

@@ -3,6 +3,7 @@
 import { JsonText } from '@queen-ts/client';
 import { CliError } from '../conventions/exit.ts';
 import { isObject, membersOf } from '../conventions/json.ts';
+import { columnNamed } from './csv/columns.ts';
 
 const ENVELOPE_FIELDS = ['data', 'payload', 'partition', 'transactionId', 'headers'];
 
@@ -39,11 +40,12 @@ export interface Item {
 }
 
 /** Takes valid JSON text. Throws a CliError that says what is wrong with it. Options win over the envelope. */
-export function readItem(text: string, options: ItemOptions): Item {
+export function readItem(text: string, options: ItemOptions, isCsv: boolean): Item {
   const envelope = options.envelope === true ? readEnvelope(text) : undefined;
   const payload = envelope?.get('data') ?? envelope?.get('payload') ?? text;
   const name = (key: string | undefined, field: string): string | undefined => {
-    if (key !== undefined) return nameOf(fieldAt(payload, key), key);
+    if (key !== undefined)
+      return nameOf(fieldAt(payload, key) ?? (isCsv ? cellOf(payload, key) : undefined), key);
     const given = envelope?.get(field) ?? 'null';
     return given === 'null' ? undefined : nameOf(given, field);
   };
@@ -84,6 +86,11 @@ function fieldAt(text: string, path: string): string | undefined {
   const member = (owner: string | undefined, key: string): string | undefined =>
     membersOf(owner ?? '').get(key);
   return member(text, path) ?? path.split('.').reduce(member, text);
+}
+
+function cellOf(row: string, column: string): string | undefined {
+  const cells = membersOf(row);
+  return cells.get(columnNamed(column, [...cells.keys()]) ?? column);
 }
 
 function nameOf(text: string | undefined, field: string): string {

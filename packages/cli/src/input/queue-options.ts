@@ -115,17 +115,25 @@ function convert(given: unknown, example: unknown): [value: unknown, expected: s
     : undefined;
   if (typeof example === 'string') return [text, 'text'];
   if (typeof example === 'number') return [integerOf(given), 'a whole number, without a unit'];
-  if (typeof example === 'boolean') {
-    const isFlag = /^(true|false|yes|no|on|off)$/i.test(text ?? '');
-    return [isFlag ? /^(true|yes|on)$/i.test(text!) : undefined, 'true or false'];
-  }
+  if (typeof example === 'boolean') return [flagOf(given), 'true or false'];
   const items = Array.isArray(given) ? given : text?.replace(/^\[(.*)\]$/, '$1').split(',');
   const numbers = items?.filter((item) => item !== '').map(integerOf);
   return [numbers?.includes(undefined) ? undefined : numbers, 'a list of whole numbers'];
 }
 
 function integerOf(given: unknown): number | undefined {
-  const value = typeof given === 'string' && /^\s*\d+\s*$/.test(given) ? Number(given) : given;
-  const isValid = typeof value === 'number' && Number.isInteger(value);
-  return isValid && value >= 0 && value <= INT32_MAX ? value : undefined;
+  return wholeOf(given, 0, INT32_MAX);
+}
+
+/** A whole number within bounds, which may be text. */
+export function wholeOf(given: unknown, min: number, max = Infinity): number | undefined {
+  const value = typeof given === 'string' && /^\s*\d+(\.0)?\s*$/.test(given) ? Number(given) : given;
+  const isValid = typeof value === 'number' && Number.isSafeInteger(value);
+  return isValid && value >= min && value <= max ? value : undefined;
+}
+
+/** A boolean, or a usual word for one. */
+export function flagOf(given: unknown): boolean | undefined {
+  const text = typeof given === 'object' ? '' : String(given).trim();
+  return /^(true|yes|on)$/i.test(text) || (/^(false|no|off)$/i.test(text) ? false : undefined);
 }

@@ -47,6 +47,7 @@ export function fetchTransport(
       const exchange = async (): Promise<TransportResponse> => {
         const response = await fetch(baseUrl + path, body === undefined ? init : { ...init, body });
         const retryAfter = response.headers.get('retry-after') ?? undefined;
+        const warning = response.headers.get('queen-warning') ?? undefined;
         const reader = isStreamed && response.status === 200 && response.body?.getReader();
         if (reader) {
           const stream = { next: async () => (await reader.read()).value, cancel };
@@ -54,9 +55,9 @@ export function fetchTransport(
         }
         if (wantsBytes && response.status === 200 && response.arrayBuffer !== undefined) {
           const bytes = new Uint8Array(await response.arrayBuffer());
-          return { status: 200, retryAfter, text: '', bytes };
+          return { status: 200, retryAfter, warning, text: '', bytes };
         }
-        return { status: response.status, retryAfter, text: await response.text() };
+        return { status: response.status, retryAfter, warning, text: await response.text() };
       };
       return { response: exchange(), cancel };
     },

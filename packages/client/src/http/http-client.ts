@@ -28,6 +28,9 @@ import { LOOK_MS, Sites } from './sites.ts';
 import type { BodyStream, Transport, TransportRequest, TransportResponse } from './transport.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
+/** How many different warnings of the broker a client logs. */
+const WARNINGS_MAX = 20;
+
 /** One call to the broker. */
 export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -92,6 +95,7 @@ export class HttpClient {
   readonly #limit: ConnectionLimit | undefined;
   /** Empty when a request has no other node to go to. */
   readonly #watches = new Map<string, () => SilenceWatch>();
+  readonly #warnings = new Set<string>();
   readonly #headers: Record<string, string> = { 'queen-strict': 'true' };
   /** Ends each attempt and pause in progress. */
   readonly #interrupts = new BusySet<(error: QueenError) => void>();
@@ -314,9 +318,18 @@ export class HttpClient {
     if (response.status === 401) this.#keptToken.drop(token);
     if (response.status < 200 || response.status > 299) throw responseError(response);
     const result = response.stream ?? this.#parse(request, response);
+    if (response.warning !== undefined) this.#report(response.warning, result);
     this.#hasSucceeded = true;
     this.#nodes.markHealthy(baseUrl);
     return result;
+  }
+
+  /** A strict request is only warned of what it may mean, such as a name with a space at its end. {@link configure} logs a body's own warning. */
+  #report(warning: string, body: unknown): void {
+    if (this.#warnings.size >= WARNINGS_MAX || this.#warnings.has(warning)) return;
+    if ((Object(body) as { warning?: unknown }).warning !== undefined) return;
+    this.#warnings.add(warning);
+    this.#log('error', warning, {});
   }
 
   #parse(request: Request, response: TransportResponse): unknown {

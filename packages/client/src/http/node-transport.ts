@@ -75,7 +75,8 @@ function readResponse(
     const bytes = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
     const status = incoming.statusCode ?? 0;
     const retryAfter = incoming.headers['retry-after'];
-    if (wantsBytes && status === 200) resolve({ status, retryAfter, text: '', bytes });
-    else resolve({ status, retryAfter, text: bytes.toString() });
+    const warning = incoming.headers['queen-warning'] as string | undefined;
+    if (wantsBytes && status === 200) resolve({ status, retryAfter, warning, text: '', bytes });
+    else resolve({ status, retryAfter, warning, text: bytes.toString() });
   });
 }

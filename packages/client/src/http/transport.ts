@@ -27,6 +27,8 @@ export interface BodyStream {
 export interface TransportResponse {
   readonly status: number;
   readonly retryAfter: string | undefined;
+  /** The header `Queen-Warning`. */
+  readonly warning?: string | undefined;
   readonly text: string;
   readonly bytes?: Uint8Array;
   readonly stream?: BodyStream;

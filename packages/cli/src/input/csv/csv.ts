@@ -6,6 +6,7 @@ import { listOf, plural } from '../../conventions/text.ts';
 import { LINE_BYTES_MAX, lineError, peek, readEach } from '../lines.ts';
 import type { Line, Lines, Source } from '../lines.ts';
 import { cellReader } from './cells.ts';
+import { columnNamed } from './columns.ts';
 import { findLayout, lineCountOf, widthOf } from './layout.ts';
 import type { Layout, Row } from './layout.ts';
 
@@ -83,11 +84,13 @@ function rowReader(
   if (repeated !== undefined) {
     throw lineError(source, header.number, `two columns have the name "${repeated}": rename one`);
   }
-  const types = new Map(Object.entries(options.type ?? {}));
-  const unknown = [...types.keys()].find((name) => !names.includes(name));
-  if (unknown !== undefined) {
-    throw new CliError(`--type: there is no column "${unknown}"; there are ${listOf(names)}`);
-  }
+  const types = new Map(
+    Object.entries(options.type ?? {}).map(([given, type]) => {
+      const name = columnNamed(given, names);
+      if (name !== undefined) return [name, type];
+      throw new CliError(`--type: there is no column "${given}"; there are ${listOf(names)}`);
+    }),
+  );
   const columns = names.map((name) => ({
     name,
     key: JSON.stringify(name),
