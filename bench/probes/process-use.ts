@@ -30,7 +30,7 @@ const THREAD_KINDS: Record<string, string> = {
   log: 'log',
   peer: 'peer',
   store: 'store',
-  V8Worker: 'runtime',
+  'node-V8Worker': 'runtime',
 };
 
 /**

@@ -291,10 +291,13 @@ tests:
         values: _x60 1x10
       - series: 'queen_raft_digest_checks_total{job="queen", instance="a", result="mismatch"}'
         values: _x60 1x10
+      - series: 'queen_job_results_lost_total{job="queen", instance="a"}'
+        values: _x60 3x10
     promql_expr_test:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         eval_time: 65m
         exp_samples:
+          - { labels: '{alertname="QueenJobResultsLost"}', value: 1 }
           - { labels: '{alertname="QueenNewDeadLetters"}', value: 1 }
           - { labels: '{alertname="QueenEphemeralMessagesLost"}', value: 1 }
           - { labels: '{alertname="QueenCheckpointFailed"}', value: 1 }

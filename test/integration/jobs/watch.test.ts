@@ -43,7 +43,7 @@ it("follows state, progress and the children's counts, and joins a burst into on
   await s.ack(await vi.waitUntil(async () => (await s.pop())[0]), { result: 'done' });
   await page.ends();
   expect(page.statuses().at(-1)).toMatchObject({ state: 'completed', result: 'done' });
-  expect(page.seen.text).toMatch(/\n\nevent: end\ndata: {}\n\n$/);
+  expect(page.seen.text).toMatch(/\n\nevent: end\nid: .+\ndata: {}\n\n$/);
 });
 
 it('stops a client that has seen the end, unless the job was retried', async () => {
@@ -54,6 +54,9 @@ it('stops a client that has seen the end, unless the job was retried', async () 
   await failed.shows({ state: 'failed', error: 'no' });
   const headers = { 'last-event-id': failed.lastId() };
   expect((await watch(s, 'a/watch', headers)).seen.status).toBe(204);
+  const cut = await watch(s, 'a/watch', { 'last-event-id': /^id: (.*)/m.exec(failed.seen.text)![1] });
+  await cut.ends();
+  expect(cut.seen.text).toContain('event: end');
   await s.post('/jobs/a/retry');
   const again = await watch(s, 'a/watch', headers);
   await again.shows({ state: 'waiting' });

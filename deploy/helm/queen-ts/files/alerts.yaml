@@ -227,7 +227,11 @@ groups:
           runbook: docs/operating/runbook.md#queenstatebudgetfilling
       - alert: QueenJobResultsLost
         expr: |
-          sum by (namespace, job) (increase(queen_job_results_lost_total{job=~".*queen.*"}[15m])) > 0
+          sum by (namespace, job) (
+            increase(queen_job_results_lost_total{job=~".*queen.*"}[15m]) > 0
+            or queen_job_results_lost_total{job=~".*queen.*"} > 0
+              and on (namespace, job, instance) queen_uptime_seconds{job=~".*queen.*"} < 900
+          )
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.job }} has completed jobs without their results, because the state budget or a quota was full'

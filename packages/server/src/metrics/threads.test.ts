@@ -20,6 +20,7 @@ it.runIf(existsSync('/proc/self/schedstat'))(
     await worker.terminate();
     expect(running).toBeGreaterThan(0);
     expect(await secondsOf('store')).toBeGreaterThanOrEqual(running);
+    expect(await secondsOf('v8')).toBeGreaterThan(0);
     expect(await secondsOf('core')).toBeGreaterThan(0);
   },
 );

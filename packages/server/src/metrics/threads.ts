@@ -11,7 +11,7 @@ const KINDS = new Map([
   ['peer', 'peer'],
   ['store', 'store'],
   ['checkpoint', 'checkpoint'],
-  ['V8Worker', 'v8'],
+  ['node-V8Worker', 'v8'],
 ]);
 
 /** Adds the families. */

@@ -24,7 +24,7 @@ export async function watchJob(edge: Edge, exchange: Exchange): Promise<Response
   const waits = queryOf(exchange).boolean('wait') ?? true;
   const first = await readState(edge, (view) => readWatchedJob(view, id), 'leader');
   // An EventSource reconnects after every 200, and only another status stops it.
-  if (first.hasEnded && requestHeader(exchange, 'last-event-id') === eventIdOf(first))
+  if (first.hasEnded && requestHeader(exchange, 'last-event-id') === endIdOf(first))
     return new Response(null, { status: 204 });
   const event = `retry: 1000\n${eventOf(edge, first)}`;
   if (first.hasEnded || !waits || exchange.req.method === 'HEAD')
@@ -105,8 +105,8 @@ class JobStream {
 }
 
 /** A job that is retried ends again, with another id. */
-function eventIdOf({ job, hasEnded }: WatchedJob): string {
-  return hasEnded ? `${job.state}-${job.updatedUs}` : 'open';
+function endIdOf({ job }: WatchedJob): string {
+  return `${job.state}-${job.updatedUs}`;
 }
 
 /** A line break in JSON is white space, and would end the event's data. */
@@ -116,6 +116,7 @@ function eventOf(edge: Edge, status: WatchedJob): string {
     .join('')
     .replaceAll(/[\r\n]/g, ' ');
   const data = status.resultOmitted ? `${json.slice(0, -1)},"resultOmitted":true}` : json;
-  const end = status.hasEnded ? 'event: end\ndata: {}\n\n' : '';
-  return `id: ${eventIdOf(status)}\ndata: ${data}\n\n${end}`;
+  // A client that is cut off before `end` must not have the final id, or it would get 204 and never that event.
+  const end = status.hasEnded ? `event: end\nid: ${endIdOf(status)}\ndata: {}\n\n` : '';
+  return `id: open\ndata: ${data}\n\n${end}`;
 }
