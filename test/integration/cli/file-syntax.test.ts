@@ -63,6 +63,13 @@ test('numbers and booleans may have quotes, and a choice any case', async () => 
   overrides: [{ key: a, weight: "4" }]`;
   expect(await run('apply -f -', { input })).toMatchObject({ code: 0 });
   const { out } = await run('export');
-  for (const line of ['retryLimit: 2', '- 5', 'job: true', 'payload: "3"', 'concurrency: 3', 'weight: 4'])
+  for (const line of [
+    'retryLimit: 2',
+    '- 5',
+    'job: true',
+    'payload: "3"',
+    'concurrency: 3',
+    'weight: 4',
+  ])
     expect(out).toContain(`${line}\n`);
 });

@@ -54,7 +54,9 @@ it('stops a client that has seen the end, unless the job was retried', async () 
   await failed.shows({ state: 'failed', error: 'no' });
   const headers = { 'last-event-id': failed.lastId() };
   expect((await watch(s, 'a/watch', headers)).seen.status).toBe(204);
-  const cut = await watch(s, 'a/watch', { 'last-event-id': /^id: (.*)/m.exec(failed.seen.text)![1] });
+  const cut = await watch(s, 'a/watch', {
+    'last-event-id': /^id: (.*)/m.exec(failed.seen.text)![1],
+  });
   await cut.ends();
   expect(cut.seen.text).toContain('event: end');
   await s.post('/jobs/a/retry');

@@ -110,7 +110,9 @@ test('a relay that stops reading a large row loses its snapshot and its lock', a
     const server = connect(target, '127.0.0.1');
     for (const socket of [client, server]) sockets.push(socket.on('error', () => {}));
     client.on('data', (bytes) => server.write(bytes));
-    server.on('data', (bytes) => (bytes.includes('xxxxxxxx') ? server.pause() : client.write(bytes)));
+    server.on('data', (bytes) =>
+      bytes.includes('xxxxxxxx') ? server.pause() : client.write(bytes),
+    );
   });
   const running = await relay(undefined, { database: withPort(database, port) });
   await add('a', 'x'.repeat(20 << 20));

@@ -155,7 +155,9 @@ test('relays follow a failover to a streaming replica, and repeat nothing', asyn
 
 test("the relays of a database and of a copy of its server's files name the cure, which works", async () => {
   const original = await ownServer();
-  const { relay, add, left, stored, database, errors, pool } = await startOutbox(async () => original);
+  const { relay, add, left, stored, database, errors, pool } = await startOutbox(
+    async () => original,
+  );
   await relay();
   const other = await original.replica();
   onTestFinished(() => other.close());

@@ -14,25 +14,31 @@ const JSON_START = new RegExp(String.raw`^${GAP}(?:\[${GAP})?\{${GAP}"`);
 const START_LENGTH = 10_000;
 
 /** A comment does not begin within a word, such as a URL without quotes. */
-const STRING_OR_COMMENT = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'|(?<![a-z]:)\/\/.*|(?<!\w)\/\*[^]*?(?:\*\/|$)/g;
+const STRING_OR_COMMENT =
+  /"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'|(?<![a-z]:)\/\/.*|(?<!\w)\/\*[^]*?(?:\*\/|$)/g;
 
 /** Other languages' words for a value that JSON lacks. */
 const NO_VALUE = /^(None|nil|undefined|NaN|-?Infinity)$/;
 
 const COMMENT = 'a comment in YAML begins with #: replace the // or /*, or put the text in quotes';
 const CURLY_QUOTES = 'there are typographic quotes: replace them with "';
-const NO_BREAK_SPACE = 'there is a no-break space (U+00A0): replace it with a space, or put the text in quotes';
+const NO_BREAK_SPACE =
+  'there is a no-break space (U+00A0): replace it with a space, or put the text in quotes';
 
 /** Whether a file is meant as JSON, by its name or else by its start. */
 export function isJsonFile(name: string, text: string): boolean {
   if (/\.ya?ml$/i.test(name)) return false;
-  return /\.json[c5]?$/i.test(name) ? /^\s*[[{/]/.test(text) : JSON_START.test(text.slice(0, START_LENGTH));
+  return /\.json[c5]?$/i.test(name)
+    ? /^\s*[[{/]/.test(text)
+    : JSON_START.test(text.slice(0, START_LENGTH));
 }
 
 /** Replaces the comments of JSON with spaces, so that every line keeps its number. */
 export function withoutComments(json: string): string {
   return json.replace(STRING_OR_COMMENT, (it) =>
-    it.startsWith('//') || (it.startsWith('/*') && it.endsWith('*/')) ? it.replaceAll(/./g, ' ') : it,
+    it.startsWith('//') || (it.startsWith('/*') && it.endsWith('*/'))
+      ? it.replaceAll(/./g, ' ')
+      : it,
   );
 }
 
@@ -42,7 +48,9 @@ export function causeOf({ message, code }: YAMLError, line: string): string {
   if (/^\s*\/[/*]|\s\/\//.test(unquoted)) return COMMENT;
   if (unquoted.includes('\u00a0')) return NO_BREAK_SPACE;
   if (/[“”„‘’]/.test(unquoted)) return CURLY_QUOTES;
-  const value = /^[\s-]*\w+: +([*@%`!&|>].*|[{[].*[}\]][^\s,}\]].*|[^"{[]*: .*)/.exec(unquoted)?.[1];
+  const value = /^[\s-]*\w+: +([*@%`!&|>].*|[{[].*[}\]][^\s,}\]].*|[^"{[]*: .*)/.exec(
+    unquoted,
+  )?.[1];
   if (value === undefined || code === 'TAB_AS_INDENT' || code === 'DUPLICATE_KEY') return message;
   return `YAML does not read ${value.trim()} as text: put it in quotes`;
 }
@@ -55,7 +63,9 @@ export function checkSyntax({ document, fail }: Reading, text: string, isJson: b
       const written = text.slice(node.range![0], node.range![1]);
       const key = role === 'value' ? (path.at(-1) as { key?: unknown }).key : undefined;
       // A payload in a YAML file is often JSON too.
-      const isInJson = isInFlow && (isJson || (isScalar(key) && key.type === 'QUOTE_DOUBLE' && NO_VALUE.test(written)));
+      const isInJson =
+        isInFlow &&
+        (isJson || (isScalar(key) && key.type === 'QUOTE_DOUBLE' && NO_VALUE.test(written)));
       const problem =
         (node.type === 'PLAIN' ? slipOf(written, role === 'key', isInFlow) : undefined) ??
         (isInJson ? jsonProblemOf(node, written, role === 'key') : undefined);
@@ -85,10 +95,14 @@ function jsonProblemOf(node: Scalar, written: string, isKey: boolean): string | 
   if (node.type === 'PLAIN') {
     if (isKey ? /^[\w$.-]+$/.test(written) : typeof node.value !== 'string') return undefined;
     const start = written.split('\n')[0]!.slice(0, 40);
-    const fix = /["\n]/.test(written) ? 'check the commas and quotes' : 'write null, or put text in double quotes';
+    const fix = /["\n]/.test(written)
+      ? 'check the commas and quotes'
+      : 'write null, or put text in double quotes';
     return `${start} is not JSON: ${fix}`;
   }
   const escapes = node.type === 'QUOTE_DOUBLE' ? /\\(["\\/bfnrt]|u[\da-fA-F]{4})/g : '';
   const isValid = !/[\n\\]/.test(written.replaceAll(escapes, ''));
-  return isValid ? undefined : 'this text is not JSON: put it in double quotes, and write \\\\ for a backslash and \\n for a line break';
+  return isValid
+    ? undefined
+    : 'this text is not JSON: put it in double quotes, and write \\\\ for a backslash and \\n for a line break';
 }

@@ -21,7 +21,10 @@ export type Field<T> = (reading: Reading, node: unknown, name: string) => T;
 export const text: Field<string> = (reading, node, name) => {
   const given = isScalar(node) && node.value !== null ? node.source : valueOf(reading, node);
   if (typeof given === 'string') return given;
-  throw reading.fail(node, `${name} must be text${isMap(node) && node.flow ? ': put it in quotes' : ''}`);
+  throw reading.fail(
+    node,
+    `${name} must be text${isMap(node) && node.flow ? ': put it in quotes' : ''}`,
+  );
 };
 
 /** A value that passes a test. */

@@ -127,7 +127,8 @@ function integerOf(given: unknown): number | undefined {
 
 /** A whole number within bounds, which may be text. */
 export function wholeOf(given: unknown, min: number, max = Infinity): number | undefined {
-  const value = typeof given === 'string' && /^\s*\d+(\.0)?\s*$/.test(given) ? Number(given) : given;
+  const value =
+    typeof given === 'string' && /^\s*\d+(\.0)?\s*$/.test(given) ? Number(given) : given;
   const isValid = typeof value === 'number' && Number.isSafeInteger(value);
   return isValid && value >= min && value <= max ? value : undefined;
 }

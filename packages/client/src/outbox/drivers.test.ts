@@ -7,6 +7,9 @@ test.each([
   [{ unsafe: (sql: string) => ({ sql }) }],
 ])('a connection that gives no rows is not trusted: %o', async (connection) => {
   const outbox = new Outbox({ table: 'a.b' });
-  for (const call of [outbox.send(connection as never, 'q', 1), outbox.install(connection as never)])
+  for (const call of [
+    outbox.send(connection as never, 'q', 1),
+    outbox.install(connection as never),
+  ])
     await expect(call).rejects.toThrow('no list of rows');
 });

@@ -87,7 +87,10 @@ export async function withConnection<T>(
 }
 
 /** Whether a pooler shares the server's session of `client` with other clients, or changes it between transactions. */
-export async function isShared(client: PostgresClient, database: string | object): Promise<boolean> {
+export async function isShared(
+  client: PostgresClient,
+  database: string | object,
+): Promise<boolean> {
   const processOf = async (it: PostgresClient): Promise<number> =>
     Number(((await it.query('SELECT pg_backend_pid()::text AS id')).rows[0] as { id: string }).id);
   const own = await processOf(client);

@@ -72,7 +72,10 @@ export class Receipt {
 
   /** The rows of the last batch that was stored. The caller must delete them before it reads the next batch. */
   async read(): Promise<RowSet> {
-    const { version, value } = await this.#run<Response['results'][0]>({ op: 'get', ...this.#address });
+    const { version, value } = await this.#run<Response['results'][0]>({
+      op: 'get',
+      ...this.#address,
+    });
     this.#version = version ?? 0;
     return value ?? {};
   }

@@ -67,7 +67,8 @@ function homeOf(): string {
 
 /** Finds where the default table is, or belongs. The answer is not kept: the next call may have another database or search path. */
 export async function locate(table: Table, query: Query): Promise<Table> {
-  if (table.schema === undefined && table.urlSchema !== undefined) await checkUrlSchema(table, query);
+  if (table.schema === undefined && table.urlSchema !== undefined)
+    await checkUrlSchema(table, query);
   if (table.home === undefined) return table;
   const [row] = await query(`SELECT ${table.home} AS home`);
   return tableNamed(table.name, (row as { home: string }).home);
@@ -200,7 +201,9 @@ END`)}`;
 export async function upgradeTable(client: PostgresClient, table: Table): Promise<void> {
   const holds = async (condition: string): Promise<boolean> =>
     (await client.query(`SELECT WHERE ${condition}`)).rows.length > 0;
-  await client.query(`SET statement_timeout = 0; SET lock_timeout = 0; ${noTransactionTimeout(false)}`);
+  await client.query(
+    `SET statement_timeout = 0; SET lock_timeout = 0; ${noTransactionTimeout(false)}`,
+  );
   if (
     !(await holds(
       `pg_try_advisory_lock(${literal(table.rows)}::regclass::oid::int, hashtext('queen-ts upgrade'))`,

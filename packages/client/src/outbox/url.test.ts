@@ -43,7 +43,10 @@ test.each([
 });
 
 test.each([
-  ['u:a#b?c@d%2F%@h:1/d', { user: 'u', password: 'a#b?c@d/%', host: 'h', port: '1', database: 'd' }],
+  [
+    'u:a#b?c@d%2F%@h:1/d',
+    { user: 'u', password: 'a#b?c@d/%', host: 'h', port: '1', database: 'd' },
+  ],
   ['h:1?user=a@b&password=c+d', { user: 'a@b', password: 'c+d', host: 'h', port: '1' }],
   ['u:p@h?application_name=a@b', { password: 'p', host: 'h', application_name: 'a@b' }],
   ['[::1]/a%20b?connection_limit=5&gssencmode=disable', { host: '::1', database: 'a b' }],

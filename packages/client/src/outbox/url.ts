@@ -143,7 +143,9 @@ function candidateOfOptions(options: object, query: URLSearchParams): Candidate 
 function parametersOf(database: unknown): URLSearchParams {
   const { connectionString: url = database } = Object(database) as { connectionString?: unknown };
   const search = (typeof url === 'string' && URL_PARTS.exec(url)?.[4]) || '';
-  return new URLSearchParams(search.replaceAll(/password=[^&]*/g, (it) => it.replaceAll('+', '%2B')));
+  return new URLSearchParams(
+    search.replaceAll(/password=[^&]*/g, (it) => it.replaceAll('+', '%2B')),
+  );
 }
 
 function checkParameter(name: string, value: string, subject: string): void {

@@ -8,5 +8,8 @@ export function columnNamed(given: string, names: readonly string[]): string | u
 }
 
 function plain(name: string): string {
-  return name.normalize('NFC').toLowerCase().replaceAll(/[\s_-]/g, '');
+  return name
+    .normalize('NFC')
+    .toLowerCase()
+    .replaceAll(/[\s_-]/g, '');
 }
