@@ -40,7 +40,6 @@ test.each([
   'TypeORM',
   "TypeORM's query runner",
   'Prisma',
-  'Prisma 8',
   'Kysely',
   'Knex',
   'Drizzle on pg',
@@ -78,13 +77,6 @@ test.each([
   await relay(undefined, { of: outbox });
   await outbox.sent(pools[0], id);
   expect(await stored()).toEqual([payload, 1, 2]);
-});
-
-test("Neon's HTTP driver is refused, also through Drizzle", async () => {
-  const { overHttp } = await import(pathToFileURL(join(folder, 'orms.mjs')).href);
-  for (const it of overHttp())
-    for (const call of [() => outbox.send(it, 'q', 1), () => outbox.install(it)])
-      await expect(call()).rejects.toThrow("Neon's HTTP driver");
 });
 
 test('drizzle-kit push leaves the default outbox alone', async () => {

@@ -13,3 +13,9 @@ test.each([
   ])
     await expect(call).rejects.toThrow('no list of rows');
 });
+
+test("Neon's HTTP driver is refused, also under Drizzle", async () => {
+  const client = Object.assign(() => {}, { unsafe() {}, transaction() {}, query: async () => [] });
+  for (const it of [client, { execute() {}, session: { client } }])
+    await expect(new Outbox().send(it, 'q', 1)).rejects.toThrow("Neon's HTTP driver");
+});

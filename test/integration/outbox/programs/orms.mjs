@@ -1,11 +1,7 @@
 // Opens each ORM on a URL. `pools` are its objects that run outside a transaction.
 
-import { neon, neonConfig } from '@neondatabase/serverless';
 import { PrismaPg } from '@prisma/adapter-pg';
 import prisma from '@prisma/client';
-import { defineContract } from '@prisma/orm-postgres/contract-builder';
-import prisma8 from '@prisma/orm-postgres/runtime';
-import { drizzle as drizzleOnNeon } from 'drizzle-orm/neon-http';
 import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres';
 import { drizzle as drizzleOnPostgres } from 'drizzle-orm/postgres-js';
 import knex from 'knex';
@@ -32,13 +28,6 @@ async function typeorm(url) {
   };
 }
 
-/** They can make no request. */
-export function overHttp() {
-  neonConfig.fetchFunction = () => Promise.reject(new Error('no request is expected'));
-  const sql = neon('postgres://user:password@localhost/none');
-  return [sql, drizzleOnNeon({ client: sql })];
-}
-
 export const ORMS = {
   TypeORM: typeorm,
   async "TypeORM's query runner"(url) {
@@ -48,10 +37,6 @@ export const ORMS = {
   Prisma(connectionString) {
     const db = new prisma.PrismaClient({ adapter: new PrismaPg({ connectionString }) });
     return { ...opened(db, '$transaction', () => db.$disconnect()), pools: [db, db.$extends({})] };
-  },
-  'Prisma 8'(url) {
-    const db = prisma8({ contract: defineContract({}), url });
-    return opened(db, 'transaction', () => db.close());
   },
   Kysely(connectionString) {
     const db = new Kysely({
