@@ -43,7 +43,7 @@ it("follows state, progress and the children's counts, and joins a burst into on
   await s.ack(await vi.waitUntil(async () => (await s.pop())[0]), { result: 'done' });
   await page.ends();
   expect(page.statuses().at(-1)).toMatchObject({ state: 'completed', result: 'done' });
-  expect(page.seen.text).toMatch(/\n\nevent: end\nid: .+\ndata: {}\n\n$/);
+  expect(page.seen.text).toMatch(/\n\nevent: end\ndata: {}\nid: .+\n\n$/);
 });
 
 it('stops a client that has seen the end, unless the job was retried', async () => {

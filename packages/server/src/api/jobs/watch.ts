@@ -117,6 +117,6 @@ function eventOf(edge: Edge, status: WatchedJob): string {
     .replaceAll(/[\r\n]/g, ' ');
   const data = status.resultOmitted ? `${json.slice(0, -1)},"resultOmitted":true}` : json;
   // A client that is cut off before `end` must not have the final id, or it would get 204 and never that event.
-  const end = status.hasEnded ? `event: end\nid: ${endIdOf(status)}\ndata: {}\n\n` : '';
+  const end = status.hasEnded ? `event: end\ndata: {}\nid: ${endIdOf(status)}\n\n` : '';
   return `id: open\ndata: ${data}\n\n${end}`;
 }
