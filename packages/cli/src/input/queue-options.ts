@@ -135,6 +135,7 @@ export function wholeOf(given: unknown, min: number, max = Infinity): number | u
 
 /** A boolean, or a usual word for one. */
 export function flagOf(given: unknown): boolean | undefined {
-  const text = typeof given === 'object' ? '' : String(given).trim();
+  if (typeof given === 'boolean') return given;
+  const text = typeof given === 'string' ? given.trim() : '';
   return /^(true|yes|on)$/i.test(text) || (/^(false|no|off)$/i.test(text) ? false : undefined);
 }
