@@ -107,7 +107,7 @@ test.each([
   expect(await sinkText()).toContain(`"data":${output}`);
 });
 
-test('large ids are separate keys, and with bigInts they pass through state', async () => {
+test('large ids are separate keys, and pass through state', async () => {
   const { source, run, pushText, sinkText } = await setUp();
   await pushText('{"at":1,"id":9007199254740993}', '{"at":1,"id":9007199254740992}', '{"at":9}');
   const windows = source.keyBy(({ data }) => data.id).windowTumbling({ seconds: 5, eventTime });
@@ -118,8 +118,15 @@ test('large ids are separate keys, and with bigInts they pass through state', as
   );
   expect(await sinkText()).toMatch(/\["9007199254740992",1\].*\["9007199254740993",1\]/);
   const last = windows.reduce((_, { id }) => [id], []).to('ids');
-  await run(last, { queryId: 'ids', bigInts: true, batchSize: 2 });
+  await run(last, { queryId: 'ids', batchSize: 2 });
   expect(await sinkText('ids')).toMatch(/\[9007199254740992\].*\[9007199254740993\]/);
+});
+
+test('a function gets a large integer as a bigint', async () => {
+  const { source, run, pushText, sinkText } = await setUp();
+  await pushText(IDS);
+  await run(source.map(({ data }) => `order ${data.id}`).to('out'));
+  expect(await sinkText()).toContain('order 9007199254740993');
 });
 
 const windowed = (source) => source.windowTumbling({ seconds: 5, eventTime });
@@ -132,7 +139,7 @@ test.each([
 ])('reduce keeps the digits of %s from batch to batch', async (_, fold, initial, output) => {
   const { source, run, pushText, sinkText, errors } = await setUp();
   await pushText(...LARGE);
-  await run(windowed(source).reduce(fold, initial).to('out'), { batchSize: 1 });
+  await run(windowed(source).reduce(fold, initial).to('out'), { batchSize: 1, bigInts: false });
   expect(await sinkText()).toContain(`"data":${output}`);
   expect(errors).toEqual([]);
 });
@@ -146,7 +153,7 @@ test.each([
 ])('reduce keeps payloads whose integers round to one number: %s', async (_, fold, output) => {
   const { source, run, pushText, sinkText, errors } = await setUp();
   await pushText(...NEAR, '{"at":9}');
-  await run(windowed(source).reduce(fold, []).to('out'), { batchSize: 1 });
+  await run(windowed(source).reduce(fold, []).to('out'), { batchSize: 1, bigInts: false });
   expect(await sinkText()).toContain(`"data":${output}`);
   expect(errors).toEqual([]);
 });
@@ -155,7 +162,7 @@ test('reduce refuses an integer that it cannot tell from one of an earlier batch
   const { source, run, pushText, errors } = await setUp();
   await pushText('{"at":1,"id":9007199254740992}', LARGE[0]);
   const ids = windowed(source).reduce((all, { id }) => [...all, id], []);
-  await run(ids, { batchSize: 1 });
+  await run(ids, { batchSize: 1, bigInts: false });
   const message = expect.stringContaining('same JavaScript number: pass bigInts');
   await eventually(() => expect(errors).toMatchObject([{ code: 'invalid_payload', message }]));
 });
@@ -164,7 +171,7 @@ test('reduce reports once that it computes with large integers', async () => {
   const { source, run, pushText, sinkText, errors } = await setUp();
   await pushText(LARGE[1], ...LARGE);
   const sum = windowed(source).reduce((total, { id = 0 }) => total + id, 5000);
-  await run(sum.to('out'), { batchSize: 1 });
+  await run(sum.to('out'), { batchSize: 1, bigInts: false });
   await sinkText();
   const message = expect.stringContaining('pass bigInts');
   expect(errors).toMatchObject([{ code: 'lossy_value', message }]);
@@ -197,6 +204,13 @@ test('reduce does not take Infinity for a large integer', async () => {
   expect(errors).toEqual([]);
 });
 
+class Reading {
+  n = 1;
+  describe() {
+    return `${this.n}`;
+  }
+}
+
 const reducing = (fn) => (source) => source.windowTumbling({ seconds: 1 }).reduce(fn, 0);
 
 test.each([
@@ -208,36 +222,18 @@ test.each([
     '{"id":9007199254740993}',
   ],
   ['result holds a Set', (source) => source.map(() => [new Set([1])]).to('out')],
+  ['result holds NaN', (source) => source.map(() => [Number.NaN]).to('out')],
+  ['state holds a function', reducing(() => ({ n: 1, f() {} }))],
+  ['an instance of Reading', reducing(() => new Reading())],
+  ['an instance of Uint8Array', reducing(() => Uint8Array.of(7))],
   ['an instance of URLSearchParams', reducing(() => new URLSearchParams('a=1'))],
 ])('a value that cannot be kept is refused: %s', async (text, steps, input = IDS) => {
   const { source, run, pushText, errors } = await setUp();
   await pushText(input);
-  const running = await run(steps(source));
+  const running = await run(steps(source), { bigInts: false });
   const error = { code: 'invalid_payload', message: expect.stringContaining(text) };
   await eventually(() => expect(errors).toMatchObject([error]));
   expect(running.metrics().messagesTotal).toBe(0);
-});
-
-class Reading {
-  n = 1;
-  describe() {
-    return `${this.n}`;
-  }
-}
-
-test.each([
-  ['NaN in a result', (s) => s.map(() => [Number.NaN]), '[null]'],
-  ['Infinity in a result', (s) => windowed(s).reduce((acc) => acc, [Infinity]), '[null]'],
-  ['an instance in state', (s) => windowed(s).reduce(() => new Reading(), 0), '{"n":1}'],
-  ['a function in state', (s) => windowed(s).reduce(() => ({ n: 1, f() {} }), 0), '{"n":1}'],
-  ['a typed array in state', (s) => windowed(s).reduce(() => Uint8Array.of(7), 0), '{"0":7}'],
-])('%s gets its JSON form and one report, and stops nothing', async (_, steps, output) => {
-  const { source, run, push, sinkText, errors } = await setUp();
-  await push(...at(1, 2, 5, 10));
-  const running = await run(steps(source).to('out'), { batchSize: 1 });
-  await eventually(() => expect(running.metrics().messagesTotal).toBe(4));
-  expect(await sinkText()).toContain(`"data":${output}`);
-  expect(errors).toMatchObject([{ code: 'lossy_value' }]);
 });
 
 test('a result that JSON can carry is written as JSON.stringify writes it', async () => {

@@ -11,7 +11,6 @@ import type { Input, Item, Pipeline } from './pipeline.ts';
 import type { RegisteredQuery, StoredState } from './query.ts';
 import type { StreamMetrics } from './types.ts';
 import { encodeResult, fromStored, toStored } from './values.ts';
-import type { OnLoss } from './values.ts';
 import type { PartitionState } from './window-state.ts';
 
 /** How often a cycle is computed again because another runner has flushed the partition meanwhile. */
@@ -97,9 +96,8 @@ export class Cycles {
       const nowMs = work.clockMs ?? brokerMs;
       const output = await compute(this.#pipeline, inputs, { state, nowMs, brokerMs, closedMax });
       if (inputs.length === 0 && state.changes.size === 0) return output;
-      const onLoss = (text: string): void => this.#report('lossy_value', text, source);
-      const ops = [...state.changes].map((change) => opOf(change, onLoss));
-      const items = await this.#sink(output.results, onLoss);
+      const ops = [...state.changes].map(opOf);
+      const items = await this.#sink(output.results);
       const cycle = {
         partition_id: source.partitionId,
         state_version: stored?.state_version,
@@ -137,7 +135,7 @@ export class Cycles {
   }
 
   /** Runs the last steps, and returns the items to push as JSON text. */
-  async #sink(results: readonly Item[], onLoss: OnLoss): Promise<string[]> {
+  async #sink(results: readonly Item[]): Promise<string[]> {
     const { sink } = this.#pipeline;
     const items: string[] = [];
     for (const result of results) {
@@ -149,7 +147,7 @@ export class Cycles {
           sink.partition === undefined ? context.partition : await sink.partition(value);
         const payload = typeof value === 'object' && value !== null ? value : { value };
         const partition = identifier('partition', withDigits(named, origin));
-        items.push(encodeResult({ queue: sink.queue, partition, payload }, origin, onLoss));
+        items.push(encodeResult({ queue: sink.queue, partition, payload }, origin));
       }
     }
     return items;
@@ -184,10 +182,10 @@ function stateOf(
   };
 }
 
-function opOf([key, value]: [string, unknown], onLoss: OnLoss): object {
+function opOf([key, value]: [string, unknown]): object {
   return value === undefined
     ? { type: 'delete', key }
-    : { type: 'upsert', key, value: toStored(value, onLoss) ?? null };
+    : { type: 'upsert', key, value: toStored(value) ?? null };
 }
 
 /** A gate that admits nothing still acks, with a count of 0: then the lease's expiry is no failed delivery. */

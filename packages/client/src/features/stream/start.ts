@@ -15,7 +15,7 @@ import {
   timestamp,
   wholeNumber,
 } from '../../input/arguments.ts';
-import { isBuiltIn } from '../../input/exact-json.ts';
+import { isBuiltIn, parseExact } from '../../input/exact-json.ts';
 import { NumberReader } from './numbers.ts';
 import { callback, configHashOf } from './pipeline.ts';
 import type { Pipeline } from './pipeline.ts';
@@ -134,7 +134,7 @@ function popSettingsOf(
 
 function numberReaderOf(
   { settings }: Connection,
-  { bigInts = false, queryId }: StreamRunOptions,
+  { bigInts = settings.parseJson === parseExact, queryId }: StreamRunOptions,
   log: Log,
 ): NumberReader | undefined {
   // A computed number that rounds to the integer looks like a copy of it, so only the input can be reported.

@@ -98,7 +98,7 @@ export interface StreamRunOptions {
   readonly subscriptionMode?: SubscriptionMode | undefined;
   readonly subscriptionFrom?: string | Date | undefined;
   readonly conflation?: boolean | undefined;
-  /** Gives integers beyond 2^53 in payloads to the functions as `bigint`. */
+  /** False gives integers beyond 2^53 in payloads to the functions as rounded numbers, and not as `bigint`. */
   readonly bigInts?: boolean | undefined;
   /** Discards the state if the steps have changed. Without it, such a start is refused. */
   readonly reset?: boolean | undefined;

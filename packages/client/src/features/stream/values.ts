@@ -1,5 +1,4 @@
 // A stream's results and state as JSON. A value that `JSON.stringify` would change is kept or refused.
-// One that it only simplifies, such as NaN or an instance of a class, is reported and stops no stream.
 
 import { QueenError } from '../../errors.ts';
 import { JsonText } from '../../input/json-text.ts';
@@ -11,9 +10,6 @@ const OPAQUE = /^(?:(?:Weak)?(?:Map|Set)|Promise|Error|RegExp|\w*ArrayBuffer|Dat
 
 /** Primitives in an object, which JSON writes as the primitive. */
 const BOXED = /^(?:String|Number|Boolean)$/;
-
-/** Gets a description of what a value loses as JSON. */
-export type OnLoss = (text: string) => void;
 
 /** In state, `{ [TAG]: type, value }` stands for a value that JSON lacks. */
 const TAG = '$queen';
@@ -29,7 +25,7 @@ const REVIVERS: Readonly<Record<string, (value: never) => unknown>> = {
 };
 
 /** A result as JSON text, with numbers spelled as in what it was made from. */
-export function encodeResult(result: object, origin: Origin | undefined, onLoss: OnLoss): string {
+export function encodeResult(result: object, origin: Origin | undefined): string {
   const encode = (given: unknown, place?: Place): string | undefined => {
     if (given instanceof JsonText) return given.text;
     const value = jsonFormOf(given, place?.key);
@@ -37,8 +33,7 @@ export function encodeResult(result: object, origin: Origin | undefined, onLoss:
     if (typeof value === 'number') {
       const digits = digitsOf(value, origin, place);
       if (digits !== undefined || Number.isFinite(value)) return digits ?? String(value);
-      onLoss(`a stream's result holds ${value}, which is written as null`);
-      return 'null';
+      throw refusal('result', String(value));
     }
     if (typeof value !== 'object' || value === null) return JSON.stringify(value);
     if (Array.isArray(value)) {
@@ -58,24 +53,22 @@ export function encodeResult(result: object, origin: Origin | undefined, onLoss:
 }
 
 /** State in a form that `JSON.stringify` keeps. Plain JSON stays as it is. */
-export function toStored(value: unknown, onLoss?: OnLoss): unknown {
+export function toStored(value: unknown): unknown {
   const tagged = (type: string, content?: unknown): object => ({ [TAG]: type, value: content });
   if (value === undefined) return tagged('undefined');
-  if (typeof value === 'function' || typeof value === 'symbol') {
-    onLoss?.(`a stream's state holds a ${typeof value}, which the next batch does not get`);
-    return undefined;
-  }
+  if (typeof value === 'function' || typeof value === 'symbol')
+    throw refusal('state', `a ${typeof value}`);
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) {
     return tagged(typeof value, String(value));
   }
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return Array.from(value, (item) => toStored(item, onLoss));
+  if (Array.isArray(value)) return Array.from(value, (item) => toStored(item));
   if (value instanceof Date) return tagged('Date', value.getTime());
   if (value instanceof Set || value instanceof Map)
-    return tagged(typeOf(value), toStored([...value], onLoss));
+    return tagged(typeOf(value), toStored([...value]));
   const form = jsonFormOf(value);
-  if (form !== value) return toStored(form, onLoss);
-  const entries = storedEntries(value, onLoss);
+  if (form !== value) return toStored(form);
+  const entries = storedEntries(value);
   return Object.hasOwn(value, TAG) ? tagged('Object', entries) : Object.fromEntries(entries);
 }
 
@@ -89,21 +82,15 @@ export function fromStored(stored: unknown): unknown {
   return isTagged ? REVIVERS[type]!(fields['value'] as never) : stored;
 }
 
-function storedEntries(value: object, onLoss: OnLoss | undefined): [string, unknown][] {
+function storedEntries(value: object): [string, unknown][] {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
-    const what = `an instance of ${value.constructor.name}`;
-    const isBuiltIn = typeOf(value) !== 'Object';
-    // Nothing would be left of it.
-    if (isBuiltIn && Object.keys(value).length === 0) throw refusal('state', what);
-    if (isBuiltIn || Reflect.ownKeys(prototype).length > 1) {
-      onLoss?.(
-        `a stream's state holds ${what}, of which the next batch gets only the public fields`,
-      );
-    }
+    // The next batch would get only its public fields.
+    if (typeOf(value) !== 'Object' || Reflect.ownKeys(prototype).length > 1)
+      throw refusal('state', `an instance of ${value.constructor.name}`);
   }
   const entries = Object.entries(value).filter(([, member]) => member !== undefined);
-  return entries.map(([key, member]) => [key, toStored(member, onLoss)]);
+  return entries.map(([key, member]) => [key, toStored(member)]);
 }
 
 function jsonFormOf(value: unknown, key = ''): unknown {
