@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestMembers } from '@queen-ts/cluster/testing';
 import { CLUSTER_VERSION_MIN, EntryHeadReader } from '@queen-ts/protocol';
-import { memberSender } from '@queen-ts/server/testing';
+import { CALLER_CIPHERS, memberSender } from '@queen-ts/server/testing';
 import { expect, it } from 'vitest';
 import { parseHistory } from '../upgrade/histories/history-file.ts';
 import { createData, WRITES } from './every-route.ts';
@@ -33,7 +33,7 @@ function kindsIn(entries): Set<number | string> {
 it('at the oldest cluster version that serves', async () => {
   const known = kindsIn(RELEASED.flatMap(({ entries }) => entries));
   for (const { name, callOf } of WRITES) {
-    const cluster = await TestMembers.start({ 3: CLUSTER_VERSION_MIN });
+    const cluster = await TestMembers.start({ 3: CLUSTER_VERSION_MIN }, {}, CALLER_CIPHERS);
     const { log } = cluster.disks.get(1);
     const from = log.lastIndex + 1;
     const asAnyone = memberSender(cluster, cluster.followers[0]);

@@ -5,7 +5,7 @@ import { SeededRng } from '@queen-ts/base';
 import { caseCount } from '@queen-ts/base/testing';
 import { TestMembers } from '@queen-ts/cluster/testing';
 import { dump, FEATURES, pushCommand } from '@queen-ts/engine/testing';
-import { memberSender } from '@queen-ts/server/testing';
+import { CALLER_CIPHERS, memberSender } from '@queen-ts/server/testing';
 import { afterAll, expect, test } from 'vitest';
 import { testSeed } from '../support/seeds.ts';
 import { createData, READS, WRITES } from './every-route.ts';
@@ -21,7 +21,7 @@ const TRIALS = caseCount(10);
 const ROUTE_SCOPES = [(scopes) => scopes.length === 0, (scopes) => scopes[0] === 'plan'];
 
 async function startScene() {
-  const cluster = await TestMembers.start();
+  const cluster = await TestMembers.start({}, {}, CALLER_CIPHERS);
   cluster.internalErrors = [];
   let [senders, term] = [[], 0];
   const connect = () => {

@@ -1,7 +1,7 @@
 // For the tests of other packages that send a valid request to every route, or restore a backup.
 
 export { restoreBackup } from './process/offline/operations.ts';
-export { fullPath, memberSender } from './testing/callers.ts';
+export { CALLER_CIPHERS, fullPath, memberSender } from './testing/callers.ts';
 export type { Call } from './testing/callers.ts';
 export { dueWorkNode } from './testing/due-work.ts';
 export { CASES, createOwnedData } from './testing/isolation-cases.ts';

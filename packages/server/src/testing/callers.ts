@@ -11,6 +11,7 @@ import { buildDocument } from '../api/openapi/document.ts';
 import { createEdge } from '../edge.ts';
 import type { Edge, EdgeConfig } from '../edge.ts';
 import type { Exchange } from '../http/exchange.ts';
+import { routeCiphers } from '../security/encryption/route-cipher.ts';
 import { routedApp } from '../api/mounting/routed-app.ts';
 import { createRegistry } from '../metrics/registry.ts';
 import { setPrincipal } from '../http/request/principal.ts';
@@ -30,6 +31,9 @@ export type Send = (caller: Caller, call: Call) => Promise<{ status: number; tex
 
 /** A node with an encryption key. */
 export const CALLER_CONFIG: Partial<EdgeConfig> = { encryptionKey: new Uint8Array(32).fill(7) };
+
+/** The same key for the engines of members. */
+export const CALLER_CIPHERS: ReturnType<typeof routeCiphers> = routeCiphers(CALLER_CONFIG);
 
 /** Puts `/api/v1` before a path, unless it is that of a stream route. */
 export function fullPath(path: string): string {
