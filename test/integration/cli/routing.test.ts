@@ -29,7 +29,10 @@ async function startWithRoutes() {
 test('routes are set up, consumed and shown', async () => {
   const { run, json } = await startWithRoutes();
   expect(await json('pop orders -g large -n 9 --where data.total>500')).toHaveLength(2);
-  expect(await json('pop large-orders -n 9')).toMatchObject([{ partition: 'eu' }]);
+  expect(await json('pop large-orders -n 9')).toMatchObject([
+    { partition: 'eu' },
+    { partition: 'Default' },
+  ]);
   expect(await json('feed orders --where data.total>100')).toMatchObject([
     { offset: 1 },
     { offset: 2 },
