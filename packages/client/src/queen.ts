@@ -48,10 +48,13 @@ import { refuseExtra, refusePartOfGroup } from './input/narrowing.ts';
 import type { StandardSchema } from './input/schema.ts';
 import { WEB_PLATFORM } from './platform/platform.ts';
 import type { Platform } from './platform/platform.ts';
-import { SYSTEM_TIMERS } from './platform/time.ts';
+import { endsWithin } from './platform/time.ts';
 import type { BufferStats } from './produce/buffers.ts';
 import { Producer } from './produce/producer.ts';
 import { QueueBuilder } from './queue/queue-builder.ts';
+
+/** With the time to give messages back, it stays within the 5 s that a process manager is told to add. */
+const CLEAN_UP_MS_MAX = 3000;
 
 type LeaseHolder = string | { readonly leaseId: string };
 
@@ -330,7 +333,8 @@ export class Queen implements AsyncDisposable {
 
   /**
    * Stops the workers, lets their handlers and `lock.run()` finish, sends what is pending, releases locks and disconnects.
-   * After `timeoutMillis` (default: `closeTimeoutMillis`) it aborts what is left, gives its messages back, and rejects with `close_timeout`.
+   * After `timeoutMillis` (default: `closeTimeoutMillis`) it aborts what is left, lets handlers clean up for at most 3 s,
+   * gives their messages back, and rejects with `close_timeout`.
    */
   close(options: { readonly timeoutMillis?: number | undefined } = {}): Promise<void> {
     const { settings } = this.#parts.connection;
@@ -349,20 +353,17 @@ export class Queen implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     const { connection, producer, consumers } = this.#parts;
-    let cancelTimer: (() => void) | undefined;
     let givenBack: Promise<void> | undefined;
-    const deadline = new Promise<never>((_, reject) => {
-      cancelTimer = SYSTEM_TIMERS.schedule(timeoutMs, () => {
-        const message = `handlers or requests were still running ${timeoutMs} ms after close()`;
-        const error = new QueenError('close_timeout', message, { outcomeKnown: false });
-        reject(error);
-        givenBack = consumers.abandonAll(error);
-      });
-    });
     try {
-      await Promise.race([deadline, this.#drain()]);
+      const drained = this.#drain();
+      if (await endsWithin(drained, timeoutMs)) return;
+      const message = `handlers or requests were still running ${timeoutMs} ms after close()`;
+      const error = new QueenError('close_timeout', message, { outcomeKnown: false });
+      if (consumers.recallAll(error))
+        await endsWithin(Promise.allSettled([drained]), Math.min(CLEAN_UP_MS_MAX, 10 * timeoutMs));
+      givenBack = consumers.abandonAll(error);
+      throw error;
     } finally {
-      cancelTimer?.();
       ATTACHMENTS.delete(this);
       const closing = Array.from(this.#dependents, (it) => it.close());
       connection.http.close();

@@ -1,7 +1,7 @@
 // Handlers that outlast their timeout or their client.
 
 import { once } from 'node:events';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { intercepted, scene } from './on-test-broker.ts';
 
 const TIMED_OUT = { code: 'close_timeout' };
@@ -33,6 +33,27 @@ describe.each(['ordered', 'pop', 'priorities'])('%s', (kind) => {
     }
     expect([suspected, await letters()]).toEqual([Array(5).fill(false), []]);
   });
+
+  test.each(['returns', 'throws'])(
+    'an aborted handler that %s can clean up before its job goes to another worker',
+    async (end) => {
+      const { newWorker, queen, queue, clock, letters, errors } = await start({ retryLimit: 0 });
+      const job = await queue().submit('long');
+      const { client, builder } = newWorker();
+      void builder.consume(async ({ data }, { signal, progress }) => {
+        if (data !== 'long') return;
+        await once(signal, 'abort');
+        await client.kv.put('positions', 'long', 7, { forever: true });
+        await progress(7);
+        if (end === 'throws') throw signal.reason;
+      });
+      await clock.advance(100);
+      await expect(client.close({ timeoutMillis: 300 })).rejects.toMatchObject(TIMED_OUT);
+      expect(await queen.kv.get('positions', 'long')).toMatchObject({ value: 7 });
+      expect(await job.status()).toMatchObject({ state: 'waiting', progress: 7 });
+      expect([await letters(), errors]).toEqual([[], []]);
+    },
+  );
 
   test.each(['returns', 'throws', 'hangs'])(
     'a handler that ignores its timeout and later %s fails, and its partition goes on',
@@ -95,4 +116,22 @@ test('a job whose handler blocks beyond its timeout fails, and its result is dro
     state: 'failed',
     error: expect.stringContaining('within 100 ms'),
   });
+});
+
+test('a loop that only computes sees its cancellation if it awaits progress() @slow', async () => {
+  const { clock, queue } = await scene(0, { retryLimit: 0 });
+  const job = await queue().submit(1);
+  let reason;
+  void queue()
+    .each()
+    .consume(async (_, { progress, signal }) => {
+      // Without a turn of the event loop, this test could neither cancel the job nor end.
+      for (const endMs = Date.now() + 20_000; !signal.aborted && Date.now() < endMs;)
+        await progress(1);
+      ({ reason } = signal);
+    });
+  while ((await job.status()).progress === undefined) await clock.advance(500);
+  await job.cancel();
+  await clock.advance(500);
+  await vi.waitFor(() => expect(reason).toMatchObject({ code: 'job_cancelled' }), 20_000);
 });

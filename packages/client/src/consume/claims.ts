@@ -8,6 +8,8 @@ import type { AckStatus, Message } from './message.ts';
 
 /** The job that works on a claim. */
 export interface ClaimHolder {
+  /** Aborts the handler's signal. However it then ends, its messages are given back. */
+  recall?(reason: QueenError): void;
   onLoss(claim: Claim, error: QueenError): void;
   /** The application is about to ack a message of the claim. */
   beforeOwnAck(claim: Claim): void;
@@ -72,6 +74,8 @@ export class Claim {
   holder: ClaimHolder | undefined;
   /** Waits until it is known whether the claim is still held; undefined when that is known now. */
   confirm: (() => Promise<void> | undefined) | undefined;
+  /** Waits for a renewal that is due. Never rejects. */
+  awaitRenewal: (() => Promise<void>) | undefined;
   /** The length of its lease, or Infinity until the broker has told it. */
   leaseMs: (() => number) | undefined;
   /** Set when a blocked event loop kept the lease from being renewed: a length that would have lasted. */

@@ -182,6 +182,13 @@ export class Consumers {
     await Promise.all([...this.#workers].map((worker) => worker.ended));
   }
 
+  /** Tells running handlers to end. Returns whether there are any. */
+  recallAll(reason: QueenError): boolean {
+    const holders = new Set(this.claims.held().flatMap(({ holder }) => holder ?? []));
+    for (const holder of holders) holder.recall?.(reason);
+    return holders.size > 0;
+  }
+
   /** Ends every worker without waiting for its handlers, and gives their messages back. Never rejects. */
   async abandonAll(reason: QueenError): Promise<void> {
     const held = this.claims.held().filter((claim) => claim.storing === undefined);

@@ -23,12 +23,15 @@ export function refuseStep(): never {
 export interface ContextOwner {
   /** The handler should end now, for this reason. Returns what to call when it has. */
   expectEnd(reason: QueenError): () => void;
+  /** Lets timers and renewals run, if the handler may have held the thread. Never rejects. */
+  shareThread(): Promise<void>;
+  /** Whether the client is closing, and the handler's outcome no longer counts. */
+  readonly isRecalled: boolean;
 }
 
 /** Most handlers never ask for the signal, so it is created on demand. */
 export class Context implements JobContext {
   /** The attempt at a job replaces these. */
-  progress: JobContext['progress'] = ignore;
   waitFor: JobContext['waitFor'] = refuseStep;
   results: JobContext['results'] = NONE;
   errors: JobContext['errors'] = NONE;
@@ -36,6 +39,7 @@ export class Context implements JobContext {
   state: unknown;
   readonly #owner: ContextOwner | undefined;
   #controller: AbortController | undefined;
+  #onProgress: ((value: unknown) => void) | undefined;
 
   constructor(owner?: ContextOwner) {
     this.#owner = owner;
@@ -46,6 +50,21 @@ export class Context implements JobContext {
     const end = context.#owner?.expectEnd(reason) ?? ignore;
     context.abort(reason);
     return end;
+  }
+
+  static onProgress(context: Context, listener: (value: unknown) => void): void {
+    context.#onProgress = listener;
+  }
+
+  static isRecalled(context: Context): boolean {
+    return context.#owner?.isRecalled === true;
+  }
+
+  get progress(): JobContext['progress'] {
+    return (value) => {
+      this.#onProgress?.(value);
+      return this.#owner?.shareThread() ?? Promise.resolve();
+    };
   }
 
   get signal(): AbortSignal {

@@ -17,9 +17,10 @@ export interface HandlerContext {
 export interface JobContext extends HandlerContext {
   /**
    * Reports a job's progress: any JSON value of at most 1 KiB. The latest one is stored twice a second, and with the
-   * result. It does nothing in a batch handler, or for a message that `submit()` did not send.
+   * result. It stores nothing in a batch handler, or for a message that `submit()` did not send.
+   * In any handler, awaiting it lets a loop that computes keep its lease and see its `signal`.
    */
-  readonly progress: (value: unknown) => void;
+  readonly progress: (value: unknown) => PromiseLike<void>;
   /** The results of the previous step's children, or in step 0 of the job's `dependsOn`. They keep that order, with null for a job that had none. */
   readonly results: readonly unknown[];
   /** Which step of its job this is, from 0. */

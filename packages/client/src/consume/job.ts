@@ -10,6 +10,7 @@ import type { ResultSpan } from '../features/jobs/batch-results.ts';
 import { namedJobOf } from '../features/jobs/own-acks.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { StandardSchema } from '../input/schema.ts';
+import { endsWithin } from '../platform/time.ts';
 import type { Claim, ClaimHolder, Claims } from './claims.ts';
 import { ackOf, describeError, GIVE_BACK, isShortened, stackOf } from './failure.ts';
 import type { GroupPauses } from './group-pauses.ts';
@@ -26,6 +27,8 @@ import type { RetryWaits } from './retry-waits.ts';
 
 /** Handlers that never wait for I/O may keep the event loop this long before acks and renewals get it. */
 const TIME_SLICE_MS = 50;
+
+const RENEWAL_WAIT_MS_MAX = 1000;
 
 const COMPLETED: Verdict = { status: 'completed' };
 
@@ -67,6 +70,7 @@ export class Job implements ClaimHolder, ContextOwner {
   readonly prefetchedAtMs: number | undefined;
   /** Messages that were handed to the handler or found invalid. */
   startedCount = 0;
+  isRecalled = false;
   readonly #host: JobHost;
   readonly #pauseEpoch: number;
   readonly #times: Times;
@@ -79,6 +83,8 @@ export class Job implements ClaimHolder, ContextOwner {
   /** Acks without a result, plus one until the job ends. */
   #openCount = 1;
   #onAcked: (() => void) | undefined;
+  #sharedAtMs = 0;
+  #isInHandler = false;
 
   constructor(host: JobHost, claims: readonly Claim[], times: Times) {
     const { messages } = claims[0]!;
@@ -124,6 +130,22 @@ export class Job implements ClaimHolder, ContextOwner {
   onLoss(claim: Claim, error: QueenError): void {
     this.#context.abort(error);
     this.#host.messageAcks.reportLoss(claim, claim.messages.slice(claim.completedCount), error);
+  }
+
+  recall(reason: QueenError): void {
+    this.isRecalled = this.#isInHandler;
+    if (this.isRecalled) this.#context.abort(reason);
+  }
+
+  /** One turn of the event loop is not enough for a request. In an outage, the wait at most doubles the handler's time. */
+  async shareThread(): Promise<void> {
+    const nowMs = Date.now();
+    const heldMs = nowMs - (this.#sharedAtMs ||= nowMs - TIME_SLICE_MS);
+    if (Math.abs(heldMs) < TIME_SLICE_MS) return;
+    await new Promise<void>((resolve) => this.#host.connection.platform.defer(resolve));
+    const renewals = Promise.all(this.claims.map(async (claim) => claim.awaitRenewal?.()));
+    await endsWithin(renewals, Math.min(heldMs, RENEWAL_WAIT_MS_MAX));
+    this.#sharedAtMs = Date.now();
   }
 
   beforeOwnAck(claim: Claim): void {
@@ -268,17 +290,22 @@ export class Job implements ClaimHolder, ContextOwner {
     let failure: Failure | undefined;
     const batch = !each && isJobSpan(spans[0]!) ? new JobBatch(this.#host, spans) : undefined;
     try {
+      this.#isInHandler = true;
       const result = await (attempt === undefined
         ? this.#call(input, batch)
         : this.#attempt(attempt, input));
+      this.#isInHandler = false;
       if (attempt !== undefined) this.#context = new Context(this);
+      else if (this.isRecalled) throw GIVE_BACK;
       if (result === SUSPENDED) return undefined;
       if (result === CANCELLED) {
         this.#skip(spans[0]!);
         return undefined;
       }
       if (onSuccess !== undefined) await onSuccess(input as never, result);
-    } catch (error) {
+    } catch (thrown) {
+      const error = this.isRecalled ? GIVE_BACK : thrown;
+      this.#isInHandler = false;
       failure = { error };
       if (attempt !== undefined) this.#context = new Context(this);
       await this.#host.pauses.after(error, [input].flat());

@@ -91,7 +91,12 @@ export class Watch {
       void this.#findLeaseMs();
       return this.#endsAtMs.size === 0 ? Infinity : this.#leaseMs;
     };
+    const awaitRenewal = async (): Promise<void> => {
+      await this.#lookup;
+      await (this.#lateRenewal ?? this.#renewal);
+    };
     for (const claim of claims) {
+      claim.awaitRenewal = awaitRenewal;
       claim.leaseMs = leaseMs;
       claim.onEnd = onEnd;
       claim.confirm = confirm;

@@ -45,6 +45,13 @@ export function sleep(timers: Timers, delayMs: number, signal: AbortSignal): Pro
   });
 }
 
+/** Whether `work` has ended after `delayMs` of real time. It rejects if `work` does so before. */
+export async function endsWithin(work: Promise<unknown>, delayMs: number): Promise<boolean> {
+  const late = Promise.withResolvers<boolean>();
+  const cancel = SYSTEM_TIMERS.schedule(delayMs, () => late.resolve(false));
+  return Promise.race([work.then(() => true), late.promise]).finally(cancel);
+}
+
 /** Exponential backoff with jitter. `failureCount` starts at 1. */
 export function backoffMs(
   failureCount: number,

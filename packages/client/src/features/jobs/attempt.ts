@@ -117,7 +117,7 @@ export class Attempt {
     const progress = (value: unknown): void => void (this.#progress = memberOf('progress', value));
     const waitFor: Context['waitFor'] = (children, options) =>
       (this.#stepEnd = new StepEnd(this.#host.connection, children, options));
-    this.#context.progress = progress;
+    Context.onProgress(this.#context, progress);
     this.#context.waitFor = waitFor;
     this.#claim.runningJob = this.#message;
     runningJobs.set(this.#message, this.#host.claims);
@@ -129,8 +129,9 @@ export class Attempt {
         this.#scheduleTick();
         result = await result;
       }
+      if (Context.isRecalled(this.#context)) throw GIVE_BACK;
     } catch (error) {
-      if (error !== GIVE_BACK) await this.#beforeFailure();
+      if (error !== GIVE_BACK || Context.isRecalled(this.#context)) await this.#beforeFailure();
       if (!this.#isCancelled) throw error;
     } finally {
       this.#claim.runningJob = undefined;
