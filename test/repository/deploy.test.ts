@@ -309,6 +309,7 @@ describe('the entry point of the image', () => {
 it('the chart removes members before a rollback, and keeps its own version out of the pods', () => {
   const template = (name: string) => read('helm/queen-ts/templates', name);
   expect(template('shrink.yaml')).toMatch(/^ {4}helm.sh\/hook: pre-rollback/m);
+  expect(template('shrink.yaml')).toMatch(/hook-delete-policy: .*hook-failed$/m);
   expect(template('statefulset.yaml')).toMatch(/template:\s+metadata:\s+.*"queen-ts.podLabels"/);
   expect(template('_helpers.tpl')).toMatch(/helm.sh\/chart: .*"queen-ts.labelValue"/);
 });

@@ -126,6 +126,8 @@ resources:
     memory: 1Gi
   limits:
     memory: 4Gi
+# Overrides the small requests and limits of the scale-down job and the backups. They have a CPU limit of 500m if the nodes have one.
+toolResources: {}
 
 # Further environment of the nodes, as in docs/reference/configuration.md. It overrides the chart's.
 env: {}

@@ -53,6 +53,23 @@ async function startLatePods(release: Release): Promise<void> {
   await release.rolledOut();
 }
 
+/** A quota keeps the job's pod from starting until Helm has given up. Then the job must run under a quota of CPU limits. */
+export async function abandonShrink(release: Release): Promise<void> {
+  const setQuota = (hard: object) =>
+    apply({ apiVersion: 'v1', kind: 'ResourceQuota', metadata: { name: 'test' }, spec: { hard } });
+  await settle(release, 'autoMembership.enabled=true,resources.limits.cpu=2');
+  await setQuota({ pods: '1' });
+  await assert.rejects(release.upgrade('replicas=1', '--timeout=10s'));
+  assert.deepEqual(
+    (await get('jobs', `--field-selector=metadata.name=${release.name}-shrink`)).items,
+    [],
+  );
+  await setQuota({ pods: '99', 'limits.cpu': '99' });
+  await helm('rollback', release.name, '--timeout=60s');
+  await kubectl('delete', 'resourcequota', 'test');
+  assert.equal((await release.membership()).members.length, 3);
+}
+
 /** The rollout must stop at the first pod. */
 export async function rollBackBrokenImage(release: Release): Promise<void> {
   const pods = (await release.podIds()).slice(0, 2);

@@ -10,6 +10,7 @@ import { OUTAGES } from './outages.ts';
 import { CHART, ROOT } from './release.ts';
 import type { Release } from './release.ts';
 import {
+  abandonShrink,
   changeChartVersion,
   drainNode,
   rollBackBrokenImage,
@@ -37,6 +38,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   scale: scaleInOneStep,
   'self-repair': repairItself,
   rollback: rollBackGrowth,
+  'abandoned-shrink': abandonShrink,
   'failed-upgrade': rollBackBrokenImage,
   'failed-growth': rollBackFailedGrowth,
   drain: drainNode,
@@ -134,8 +136,7 @@ async function repairItself(release: Release): Promise<void> {
   await release.rolledOut();
   await release.takeDown(0);
   await until('the loss', async () => !(await release.membership()).members[0].live);
-  await assert.rejects(release.upgrade('replicas=1'));
-  assert.match(await kubectl('logs', `job/${release.name}-shrink`), /no majority/);
+  await assert.rejects(release.upgrade('replicas=1'), /no majority/);
   await release.upgrade('replicas=3');
   await release.loseVolume(0);
 }

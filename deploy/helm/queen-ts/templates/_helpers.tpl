@@ -119,3 +119,12 @@ helm.sh/chart: {{ include "queen-ts.labelValue" (printf "%s-%s" .Chart.Name .Cha
 {{ toYaml . }}
 {{- end }}
 {{- end }}
+
+{{/* The resources of a job or a backup, from (root, CPU request, memory request, memory limit). A quota of CPU limits refuses a pod without one. */}}
+{{- define "queen-ts.toolResources" -}}
+{{- $values := (first .).Values }}
+{{- $limits := dict "memory" (index . 3) }}
+{{- if (($values.resources).limits).cpu }}{{ $_ := set $limits "cpu" "500m" }}{{ end }}
+{{- $own := dict "requests" (dict "cpu" (index . 1) "memory" (index . 2)) "limits" $limits }}
+{{- toJson (mergeOverwrite $own ($values.toolResources | default dict)) }}
+{{- end }}

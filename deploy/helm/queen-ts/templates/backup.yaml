@@ -51,9 +51,7 @@ spec:
                 - name: QUEEN_URL
                   value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
                 {{- include "queen-ts.adminEnv" (dict "root" . "secret" .Values.backup.existingSecret) | nindent 16 }}
-              resources:
-                requests: { cpu: 100m, memory: 128Mi }
-                limits: { memory: 512Mi }
+              resources: {{ include "queen-ts.toolResources" (list $ "100m" "128Mi" "512Mi") }}
               volumeMounts:
                 - { name: backups, mountPath: /backups }
                 {{- if $tls }}

@@ -56,9 +56,7 @@ spec:
           {{- with $own.s3Secret }}
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
           {{- end }}
-          resources:
-            requests: { cpu: 200m, memory: 256Mi }
-            limits: { memory: 1Gi }
+          resources: {{ include "queen-ts.toolResources" (list $ "200m" "256Mi" "1Gi") }}
           volumeMounts:
             {{- if not $own.target }}
             - { name: backups, mountPath: /backups }

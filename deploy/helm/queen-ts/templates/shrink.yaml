@@ -9,7 +9,7 @@
 {{- fail "with a JWT key of your own, autoMembership.existingSecret must name a secret whose key `token` is an admin token" }}
 {{- end }}
 {{- $tls := (.Values.tls).existingSecret }}
-# Sets the planned size, and removes members before their pods go. If it refuses, the upgrade or rollback stops, and the job's log says why.
+# Sets the planned size, and removes members before their pods go. If it refuses, the upgrade or rollback stops, and Helm prints the job's log.
 # A rollback runs the hooks that were stored with its target, so every revision has this one.
 apiVersion: batch/v1
 kind: Job
@@ -18,10 +18,13 @@ metadata:
   labels: {{- include "queen-ts.toolLabels" . | nindent 4 }}
   annotations:
     helm.sh/hook: pre-rollback{{ if $resizes }},pre-upgrade{{ end }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    # A job that Helm has given up must not remove members later.
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 1
+  # The same for a Helm that was killed. It is Helm's default timeout.
+  activeDeadlineSeconds: 300
   template:
     metadata:
       labels: {{- include "queen-ts.toolLabels" . | nindent 8 }}
@@ -51,9 +54,7 @@ spec:
             - name: QUEEN_URL
               value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
             {{- include "queen-ts.adminEnv" (dict "root" . "secret" (.Values.autoMembership).existingSecret "optional" true) | nindent 12 }}
-          resources:
-            requests: { cpu: 50m, memory: 128Mi }
-            limits: { memory: 256Mi }
+          resources: {{ include "queen-ts.toolResources" (list $ "50m" "128Mi" "256Mi") }}
       {{- with $tls }}
           volumeMounts:
             - { name: tls, mountPath: /etc/queen-ts/tls, readOnly: true }
