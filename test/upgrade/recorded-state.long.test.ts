@@ -92,14 +92,15 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
 
   if (commit === LAST_RELEASE)
     it(
-      'is followed by a standby that still runs the release',
+      'is followed by a standby that still runs the release, while the source is held at its version',
       { timeout: BUILD_DEADLINE_MS },
       async () => {
         const [source, standby] = [await create(1), await create(1, await buildRelease(commit))];
         await source.unpack(`${path}.tar.gz`);
         await standby.unpack(`${path}.standby.tar.gz`);
         const clock = clockAt(frozenAtMs);
-        await source.start({ ...clock, ...SOURCE_SETTINGS });
+        const hold = { QUEEN_RAFT_MAX_CLUSTER_VERSION: String(clusterVersionOf(commit)) };
+        await source.start({ ...clock, ...SOURCE_SETTINGS, ...hold });
         await standby.start({ ...clock, ...standbySettings(source) });
         await source.nodes[0]!.client.push([{ queue: 'after-upgrade', payload: 6 }]);
         await untilCopied(standby, source);
