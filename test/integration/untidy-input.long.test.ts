@@ -289,12 +289,14 @@ describe('what was plainly meant is refused', () => {
   });
 
   test.each(['ordered', 'pop'])('an ack may repeat a whole message in %s mode', async (mode) => {
-    await push({ headers: { a: 'b' } }, {});
+    await push({ headers: { a: 'b' } }, {}, { transactionId: 't' });
     await send(`PUT ${GROUP}/mode`, { mode });
-    const [first, second] = await pop('consumerGroup=g');
+    const [first, second, third] = await pop('consumerGroup=g');
     expect((await send('POST /ack', first)).json).toMatchObject([{ success: true }]);
     const batch = { acknowledgments: [second], consumerGroup: 'g' };
     expect((await send('POST /ack/batch', batch)).json).toMatchObject([{ success: true }]);
+    const operations = [{ type: 'ack', ...third }];
+    expect((await send('POST /transaction', { operations })).json).toMatchObject({ success: true });
   });
 });
 

@@ -20,7 +20,7 @@ const LeaseId = z
   .describe('Empty when nothing is leased; the receipt of the message in pop mode.');
 
 /** One delivered message. */
-const PoppedMessage = z.object({
+export const PoppedMessage = z.object({
   id: Uuid,
   transactionId: z.string(),
   traceId: Uuid.nullable(),

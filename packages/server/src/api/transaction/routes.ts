@@ -3,6 +3,7 @@
 import { BINARY_PUSH_TYPE } from '@queen-ts/protocol';
 import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../../http/operation.ts';
+import { PoppedMessage } from '../pop/schemas.ts';
 import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { RolledBack, TransactionAnswer, TransactionBody, SCHEMAS } from './schemas.ts';
 import { transactionHandler } from './transaction.ts';
@@ -16,6 +17,7 @@ const TRANSACTION: HotRouteRecord = {
   openTo: 'clients',
   input: {
     createsNames: true,
+    echoed: Object.keys(PoppedMessage.shape),
     unsupported: ['headers', 'expectedOffset'],
     reviewsBodyOnDemand: true,
   },

@@ -107,8 +107,10 @@ export class Review implements BodyReviewer {
   }
 
   endOfObject(known: readonly string[], has: (name: string) => boolean): void {
+    const echoed = has('partitionId') ? this.#route.rules.echoed : undefined;
     for (const sent of this.#undecided.get(known) ?? [])
-      if (!has(this.#meant.get(sent.name)!)) this.#refuseUnlessIdle(sent);
+      if (!has(this.#meant.get(sent.name)!) && !echoed?.includes(sent.name))
+        this.#refuseUnlessIdle(sent);
     this.#undecided.delete(known);
   }
 

@@ -21,6 +21,8 @@ export interface InputRules {
   readonly unsupported?: readonly string[];
   /** Fields and parameters that Queen MQ's clients send and that change no result. Never a warning. */
   readonly tolerated?: readonly string[];
+  /** Fields that an ack may repeat from its message, although a push in its place has similar ones. Never a refusal there. */
+  readonly echoed?: readonly string[];
   /** The handler calls `reportFindings`, so a small body is reviewed only when its parser asks for it. */
   readonly reviewsBodyOnDemand?: true;
   /** So is a large one: the parser works in steps and builds nothing beyond its own limit on items. */
