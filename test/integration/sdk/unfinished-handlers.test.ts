@@ -135,3 +135,23 @@ test('a loop that only computes sees its cancellation if it awaits progress() @s
   await clock.advance(500);
   await vi.waitFor(() => expect(reason).toMatchObject({ code: 'job_cancelled' }), 20_000);
 });
+
+test.each(['ack', 'transaction'])(
+  'a job that fails beside a later one, whose %s has passed it, becomes a dead letter',
+  async (kind) => {
+    const { queen, queue, letters } = await scene(0);
+    const jobs = await Promise.all([0, 1, 2].map((it) => queue().submit(it)));
+    await queue()
+      .batch(3)
+      .limit(3)
+      .consume(async ([, second, third]) => {
+        await (kind === 'ack' ? queen.ack(third) : queen.transaction().ack(third).commit());
+        await queen.ack(second);
+        throw new Error('the first has failed');
+      });
+    expect(await letters()).toMatchObject([
+      { data: 0, errorMessage: expect.stringContaining('first') },
+    ]);
+    expect((await jobs[0].status()).state).toBe('failed');
+  },
+);

@@ -45,6 +45,8 @@ export class Claim {
   token: string;
   /** Messages at the start that are completed. */
   completedCount = 0;
+  /** The positions of those that an ack of the application has passed, and none has named. By transaction id. */
+  overtaken: Map<string, number> | undefined;
   /** Whether the broker was told something that ends the lease. */
   isReleased = false;
   /** Whether the broker has confirmed that. */
@@ -208,10 +210,15 @@ export class Claims {
 }
 
 function mark(claim: Claim | undefined, { transactionId, status }: AckItem): void {
-  if (claim === undefined) return;
-  for (let i = claim.completedCount; i < claim.messages.length; i += 1) {
-    if (claim.messages[i]!.transactionId === transactionId) return claim.markSettled(i, status);
-  }
+  if (claim === undefined || claim.overtaken?.delete(transactionId) === true) return;
+  const { messages, completedCount } = claim;
+  let position = completedCount;
+  while (position < messages.length && messages[position]!.transactionId !== transactionId)
+    position += 1;
+  if (position === messages.length) return;
+  for (let i = completedCount; i < position && status === 'completed'; i += 1)
+    (claim.overtaken ??= new Map()).set(messages[i]!.transactionId, i);
+  claim.markSettled(position, status);
 }
 
 /** Splits the messages of a pop, which has those of an ordered partition next to each other, into claims. */

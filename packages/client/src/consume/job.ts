@@ -194,6 +194,7 @@ export class Job implements ClaimHolder, ContextOwner {
       const span = { claim, from, to };
       this.startedCount = Math.max(this.startedCount, to);
       const failure = await this.#handle([span]);
+      if (failure !== undefined) this.#failOvertaken(span, failure);
       if (failure !== undefined && claim.completedCount < to) {
         const isBatch = to - from > 1;
         if (isBatch) lastTry = await this.#lastTryAfter([span], failure);
@@ -402,6 +403,17 @@ export class Job implements ClaimHolder, ContextOwner {
     if (!isOurs || status === 'retry' || error instanceof UnmatchedResults) return undefined;
     if (status === 'dlq') return BROKER_DECIDES;
     return this.#host.lastTries.after(spans.flatMap(messagesOf));
+  }
+
+  /** The handler that threw may have run them in parallel, and their failure may be the cause. The broker files them. */
+  #failOvertaken({ claim, from }: Span, { error }: Failure): void {
+    if (error === GIVE_BACK || this.#host.settings.onError !== undefined) return;
+    for (const [id, position] of claim.overtaken ?? []) {
+      if (position < from) continue;
+      claim.overtaken!.delete(id);
+      const span = { claim, from: position, to: position + 1 };
+      this.#host.messageAcks.send(span, { status: 'failed', error });
+    }
   }
 
   /** Acks a failure, unless the application has taken that over. */
