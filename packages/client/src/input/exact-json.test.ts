@@ -68,3 +68,8 @@ test('other values are written as JSON.stringify writes them, beside a bigint to
   cycle.push(cycle, cycle);
   expect(() => stringifyExact(cycle)).toThrow('circular');
 });
+
+test('a large number stays a number', () => {
+  const value = { ns: 1.7e18, least: -(2 ** 53), huge: 1e300, id: 2n ** 60n };
+  expect(parseExact(stringifyExact(value))).toEqual(value);
+});

@@ -92,6 +92,11 @@ export function stringifyExact(root: unknown): string | undefined {
         texts.push(given instanceof JsonText ? given.text : String(value as bigint));
         return mark;
       }
+      // With its digits alone, it would be read as a `bigint`.
+      if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
+        texts.push((value as number).toExponential());
+        return mark;
+      }
       const lost =
         given instanceof Date && value === null ? 'an invalid Date' : describeLoss(value);
       if (lost === undefined) return value;
@@ -105,7 +110,7 @@ export function stringifyExact(root: unknown): string | undefined {
 
 /** True only if `JSON.stringify` alone is right. */
 function isPlain(value: unknown, depth: number): boolean {
-  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   if (typeof value !== 'object') return typeof value !== 'bigint';
   if (value === null) return true;
   if (depth > DEPTH_MAX) return false;
