@@ -91,6 +91,8 @@ describe('a destructive route refuses a near miss of a filter', () => {
     ['DELETE /dlq?queue=q&partition=p', undefined, 'no such filter'],
     ['DELETE /dlq?queue=q&consumerGroup=', undefined, 'consumerGroup is empty'],
     [`POST ${GROUP}/seek`, undefined, 'no seek target'],
+    ['DELETE /dlq?queue=q&group=', undefined, 'consumerGroup'],
+    ['DELETE /dlq?queue=q&partition=', undefined, 'no such filter'],
     ['DELETE /dlq?queue=q&dry_run=1', undefined, 'dry_run'],
     ['DELETE /dlq?queue=q', { consumerGroup: 'other' }, 'belongs in the query'],
     ['DELETE /dlq?queue=q', 'consumerGroup=other', 'belongs in the query'],
@@ -137,7 +139,7 @@ describe('a destructive route refuses a near miss of a filter', () => {
   });
 
   test.each([
-    'DELETE /dlq?queue=q&_=17&requestId=1&group=',
+    'DELETE /dlq?queue=q&_=17&requestId=1',
     'DELETE /resources/queues/q?api-version=2&name=q&reason=cleanup',
     'DELETE /resources/queues/q?force=true&queue=q&dryRun=false',
   ])('%s still deletes', async (request) => {

@@ -234,7 +234,9 @@ export class Review implements BodyReviewer {
       meant === 'name'
         ? [...this.#pathNames.values()].includes(text)
         : this.#pathNames.get(meant) === text || this.#pathNames.get(sent.name) === text;
-    if (isUnset || isInPath) return;
+    // An empty filter may come from an unset variable.
+    const isLost = this.#route.rules.isDestructive && sent.source !== 'field' && text === '';
+    if ((isUnset && !isLost) || isInPath) return;
     const why = this.#adviceFor(sent) ?? 'this route has no such filter';
     const message = `nothing was changed because of the unknown ${described(sent)}: ${why}`;
     this.#refusal = new BrokerError('bad_request', message);
