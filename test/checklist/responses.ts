@@ -26,6 +26,7 @@ export async function responsesOf(fetchPath, firstTenant: number): Promise<Recor
   const nextSender = () => tenantSender(fetchPath, tenant++);
   const record = async (send, name, call) => {
     const response = await send(call);
+    if (/^pop (parents|children)/.test(name)) response.text = byPartition(response.text);
     if (response.status >= 300 || response.text.includes('"success":false'))
       throw new Error(`${name} got ${response.status}: ${response.text}`);
     responses[name] = comparable(name, response);
@@ -51,6 +52,14 @@ export async function responsesOf(fetchPath, firstTenant: number): Promise<Recor
     );
   }
   return responses;
+}
+
+/** The order of ready partitions is not defined. The response names the first at its top. */
+function byPartition(text: string): string {
+  const body = JSON.parse(text);
+  const messages = body.messages.toSorted((a, b) => a.partition.localeCompare(b.partition));
+  const { partition, partitionId } = messages[0];
+  return JSON.stringify({ ...body, partition, partitionId, messages });
 }
 
 /** Requests for many partitions at once, which take packed forms between threads and members. */
