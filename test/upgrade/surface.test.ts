@@ -12,13 +12,21 @@ import { readSurface, removedFrom } from './surface/surface.ts';
 const COMPARED = /^(environment variables|error codes|routes|[A-Z]+ \/.*)$/;
 
 /** What the changelog's upgrade steps name as removed. */
-const REMOVED = ['environment variables: QUEEN_METRICS_LEGACY_NAMES'];
+const REMOVED = [
+  'environment variables: QUEEN_METRICS_LEGACY_NAMES',
+  'GET /api/v1/resources/overview parameters: query:totals',
+  'PUT /api/v1/schedules/{} response 200: warning',
+  'DELETE /api/v1/schedules/{} response 200: warning',
+  ...['pause', 'resume', 'run'].map(
+    (it) => `POST /api/v1/schedules/{}/${it} response 200: warning`,
+  ),
+];
 
 it('has the routes and settings of the last release @slow', () => {
   const file = join(recordingsOf(RELEASES.at(-1)!), 'surface.json');
   const places = Object.entries<string[]>(JSON.parse(readFileSync(file, 'utf8')));
   const released = Object.fromEntries(places.filter(([place]) => COMPARED.test(place)));
-  expect(removedFrom(released, readSurface(CURRENT))).toEqual(REMOVED);
+  expect(removedFrom(released, readSurface(CURRENT)).toSorted()).toEqual(REMOVED.toSorted());
 });
 
 describe('the comparison', () => {

@@ -30,7 +30,7 @@ export type Call = readonly [string, string, (object | undefined)?, Record<strin
 export type Send = (caller: Caller, call: Call) => Promise<{ status: number; text: string }>;
 
 /** A node with an encryption key. */
-export const CALLER_CONFIG: Partial<EdgeConfig> = { encryptionKey: new Uint8Array(32).fill(7) };
+export const CALLER_CONFIG = { encryptionKey: new Uint8Array(32).fill(7) };
 
 /** The same key for the engines of members. */
 export const CALLER_CIPHERS: ReturnType<typeof routeCiphers> = routeCiphers(CALLER_CONFIG);

@@ -61,7 +61,10 @@ export class Priorities {
   /** The priority of the partition at `row` for a group. */
   of(group: GroupState, row: number): number {
     if (group.queue.priorityCount === 0) return 0;
-    return this.from(this.#state.partitions.number.get(row), deliverableFrom(this.#state, group, row));
+    return this.from(
+      this.#state.partitions.number.get(row),
+      deliverableFrom(this.#state, group, row),
+    );
   }
 
   /** The highest priority of a partition's messages from an offset on. */

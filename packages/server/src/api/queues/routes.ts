@@ -289,10 +289,9 @@ const ROLLUPS: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'showOverview',
     summary: 'Shows totals across all queues.',
-    query: [flagParameter('totals', 'Changes nothing here, because every figure is computed.')],
+    input: { tolerated: ['totals'] },
     responses: {
       200: { description: 'The counts.', schema: Overview, example: overviewExample() },
-      400: BAD_QUERY,
     },
     handler: (edge) => () => showOverview(edge),
   },
