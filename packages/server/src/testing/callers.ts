@@ -30,7 +30,10 @@ export type Call = readonly [string, string, (object | undefined)?, Record<strin
 export type Send = (caller: Caller, call: Call) => Promise<{ status: number; text: string }>;
 
 /** A node with an encryption key. */
-export const CALLER_CONFIG = { encryptionKey: new Uint8Array(32).fill(7) };
+export const CALLER_CONFIG = {
+  encryptionKey: new Uint8Array(32).fill(7),
+  storesPlaintextWithoutKey: false,
+};
 
 /** The same key for the engines of members. */
 export const CALLER_CIPHERS: ReturnType<typeof routeCiphers> = routeCiphers(CALLER_CONFIG);
