@@ -40,7 +40,7 @@ test('routes are set up, consumed and shown', async () => {
   expect((await run('queue describe orders')).out).toMatch(
     /orders +group large +data.total > 500 +current/,
   );
-  expect((await run('doctor')).out).toMatch(/large-orders left out 1 message/);
+  expect((await run('doctor')).out).toMatch(/routes +ok/);
   expect((await run('queue delete orders --yes')).error).toMatch(/other queues read/);
   expect((await run('queue delete orders --yes --force')).code).toBe(0);
   expect((await run('doctor')).out).toMatch(/large-orders reads the deleted queue orders/);
