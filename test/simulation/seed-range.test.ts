@@ -10,7 +10,7 @@ import { runSeeds } from './runner/run-seeds.ts';
 import {
   CONVERSION_SEED,
   GROUP_MOVES_SEED,
-  JOB_RETRY_SEED,
+  JOB_SEEDS,
   MUTANT_SEEDS,
   RANGES,
   seedRange,
@@ -73,7 +73,7 @@ it(
   { timeout: 3_600_000 },
   async () => {
     const seeds = [...SHORT_SEEDS, ...range(RANGES.current)];
-    if (isLongSuite()) seeds.push(GROUP_MOVES_SEED, JOB_RETRY_SEED, ...MUTANT_SEEDS);
+    if (isLongSuite()) seeds.push(GROUP_MOVES_SEED, ...JOB_SEEDS, ...MUTANT_SEEDS);
     const unused = watchUnused();
     const total = await runSeeds(seeds);
     if (isLongSuite()) expect([...unused], 'commands and options without a generator').toEqual([]);

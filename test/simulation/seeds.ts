@@ -11,11 +11,11 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 /** A long run that favours seeks, repairs and positions, which other seeds seldom have. */
 export const GROUP_MOVES_SEED = 407;
 
-/** A run that retries a job, which other seeds seldom do. */
-export const JOB_RETRY_SEED = 29;
+/** Runs that remove jobs and retry one, which other seeds seldom do. */
+export const JOB_SEEDS = [1, 29];
 
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
-export const MUTANT_SEEDS = [2, 27, 30, 54, 170];
+export const MUTANT_SEEDS = [2, 30, 40, 67, 69, 170];
 
 /** Whether the workers of a run ack later messages before earlier ones. */
 export function acksInParallel(seed: number): boolean {
