@@ -63,7 +63,12 @@ export type { GroupMode, ModeChange } from './queue/group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
 export type { JobState, JobStatus } from './features/jobs/status.ts';
 export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
-export type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';
+export type {
+  JobFilter,
+  JobListOptions,
+  JobPage,
+  JobRemovalOptions,
+} from './features/jobs/list.ts';
 export type { Child, ChildError, StepEnd, WaitForOptions } from './features/jobs/step.ts';
 export type { SubmitOptions } from './features/jobs/encode.ts';
 export type { Kv } from './features/kv/kv.ts';

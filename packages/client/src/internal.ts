@@ -22,6 +22,7 @@ export {
   linkSummary,
 } from './admin/health-rules.ts';
 export { findPoolOverride } from './admin/pool-overrides.ts';
+export { durationMs } from './input/arguments.ts';
 export { encodeItem } from './produce/items.ts';
 export type { Item } from './produce/items.ts';
 export { QUEUE_OPTION_ROWS } from './queue/option-table.ts';

@@ -24,7 +24,12 @@ import { invalidArgument, QueenError } from './errors.ts';
 import { Ephemeral } from './features/ephemeral.ts';
 import { JobHandle } from './features/jobs/handle.ts';
 import { countJobs, listJobs, removeJobs } from './features/jobs/list.ts';
-import type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';
+import type {
+  JobFilter,
+  JobListOptions,
+  JobPage,
+  JobRemovalOptions,
+} from './features/jobs/list.ts';
 import type { JobCounts } from './features/jobs/status.ts';
 import { Keys, Tokens } from './features/keys.ts';
 import { Kv } from './features/kv/kv.ts';
@@ -245,9 +250,9 @@ export class Queen implements AsyncDisposable {
     return listJobs(this.#parts, options);
   }
 
-  /** The number of jobs in each state, in one queue or in all. A job counts until its record expires. */
+  /** The number of jobs in each state, by default in all queues and partitions. A job counts until its record expires. */
   countJobs(
-    options: Pick<JobListOptions, 'queue'> & {
+    options: JobFilter & {
       readonly withLeaseExpired?: boolean | undefined;
     } = {},
   ): Promise<JobCounts> {

@@ -7,12 +7,11 @@ export { Engine } from './engine.ts';
 export type { EphemeralDeclarations } from './features/ephemeral/state.ts';
 export { findEntity } from './features/erasure/search.ts';
 export type { EntityPart } from './features/erasure/search.ts';
-export { readJobPage } from './features/jobs/queries/list.ts';
+export { countJobsIn, readJobPage } from './features/jobs/queries/list.ts';
 export {
   readJob,
   readJobCounts,
   readJobsById,
-  readJobSummary,
   readJobTotals,
 } from './features/jobs/queries/read.ts';
 export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries/read.ts';

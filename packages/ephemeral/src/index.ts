@@ -10,6 +10,6 @@ export type { Shipment } from './shipment.ts';
 export { EphemeralStore } from './store.ts';
 export type { PopProblem, StoreLimits } from './store.ts';
 export type { Allowance } from './tenant-memory.ts';
-export { depthOf, listingOf } from './views.ts';
+export { depthOf, listingOf, mergeDepths, mergeListings } from './views.ts';
 export type { DepthView, EphemeralListing } from './views.ts';
 export type { Watch } from './watches.ts';

@@ -109,3 +109,49 @@ export function depthOf(
     })),
   };
 }
+
+/** Adds up the listings of several nodes. */
+export function mergeListings(parts: readonly EphemeralListing[]): EphemeralListing {
+  const byName = Map.groupBy(
+    parts.flatMap((it) => it.queues),
+    (it) => it.queue,
+  );
+  const queues = Array.from(byName.values(), (rows) => ({
+    ...rows[0]!,
+    ...sums(rows, ['depth', 'bytes', 'partitions']),
+    // Every owner knows every group.
+    groups: Math.max(...rows.map((it) => it.groups)),
+    drops: sums(
+      rows.map((it) => it.drops),
+      ['bounds', 'ttl', 'retry'],
+    ),
+  }));
+  return { queues, ...sums(parts, ['bytes']) };
+}
+
+/** Adds up the parts that several nodes have of a queue; undefined without any. */
+export function mergeDepths(parts: readonly DepthView[]): DepthView | undefined {
+  const byName = Map.groupBy(
+    parts.flatMap((it) => it.groups),
+    (it) => it.group,
+  );
+  return (
+    parts[0] && {
+      ...parts[0],
+      ...sums(parts, ['pending', 'partitionsPending', 'bytes']),
+      partitions: parts.flatMap((it) => it.partitions).slice(0, PARTITIONS_LISTED_MAX),
+      groups: Array.from(byName, ([group, rows]) => ({
+        group,
+        ...sums(rows, ['pending', 'skipped']),
+      })),
+    }
+  );
+}
+
+function sums<Name extends string>(
+  rows: readonly Readonly<Record<NoInfer<Name>, number>>[],
+  names: readonly Name[],
+): Record<Name, number> {
+  const entries = names.map((name) => [name, rows.reduce((sum, row) => sum + row[name], 0)]);
+  return Object.fromEntries(entries) as Record<Name, number>;
+}

@@ -115,6 +115,18 @@ export async function confirm(dialog: Locator, verb: string, result: string | Re
   await dialog.waitFor({ state: 'detached' });
 }
 
+/** Holds back the page's requests whose address matches, until the result is called. */
+export async function holdRequests(page: Page, pattern: RegExp): Promise<() => void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  await page.route(pattern, (route) => promise.then(() => route.continue()));
+  return resolve;
+}
+
+/** Goes to a view without loading the page again. */
+export async function goTo(page: Page, address: string): Promise<void> {
+  await page.evaluate(`location.hash = ${JSON.stringify(address)}`);
+}
+
 function isExecutable(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);

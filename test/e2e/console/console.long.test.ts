@@ -22,7 +22,9 @@ import { poolCases } from './cases/pools.ts';
 import { queueCases } from './cases/queues.ts';
 import { scaleCases } from './cases/scale.ts';
 import { stateCases } from './cases/state.ts';
+import { targetCases } from './cases/targets.ts';
 import { traceCases } from './cases/traces.ts';
+import { truthCases } from './cases/truth.ts';
 import { JWT_SECRET, tokenOf } from './scene.ts';
 import type { Scene } from './scene.ts';
 
@@ -51,6 +53,8 @@ describe('on three nodes', () => {
   describe('jobs', () => jobCases(scene));
   describe('state', () => stateCases(scene));
   describe('headers and traces', () => traceCases(scene));
+  describe('the target of an action', () => targetCases(scene));
+  describe('what a page says', () => truthCases(scene));
   describe('the overview', () => overviewCases(scene));
   describe('access', () => accessCases(scene));
   describe('every page', () => frameCases(scene, () => browser!));

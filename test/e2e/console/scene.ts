@@ -66,3 +66,10 @@ export async function pushItems(scene: Scene, claims: object, items: object[]): 
     await eventually('a push', push, 2 * WAIT_MS);
   }
 }
+
+/** An admin's client for a tenant of its own, and a function that opens a view there. */
+export function inTenant(scene: Scene, tenant: string) {
+  const claims = { role: 'admin', tenant };
+  const open = (address: string) => scene.open(address, { token: tokenOf(claims) });
+  return { queen: scene.connect(claims), open };
+}

@@ -28,6 +28,28 @@ test('jobs are listed, shown and cancelled, and their texts cannot steer the ter
     expect((await run(`job ${line}`)).code).toBe(4);
 });
 
+test('jobs are listed, counted and removed by partition and by prefix', async () => {
+  const { queen, run, json } = await startCli();
+  for (const partition of ['acme/1', 'acme/2', 'acme/2', 'acme', 'zeta/acme/'])
+    await (await queen.queue('q').submit(1, { partition })).cancel();
+  await queen.queue('other').submit(1, { partition: 'acme/2' });
+  expect(await json('job list --partition-prefix acme/ --state cancelled')).toHaveLength(3);
+  const first = await queen.listJobs({ partitionPrefix: 'acme/', limit: 3 });
+  const rest = await queen.listJobs({ partitionPrefix: 'acme/', after: first.nextAfter });
+  expect(rest).toMatchObject({ rows: [{ partition: 'acme/1' }], nextAfter: null });
+  expect(await json('job counts --partition-prefix acme/')).toMatchObject({
+    waiting: 1,
+    cancelled: 3,
+  });
+  expect(await json('job counts --queue q -p acme/2')).toMatchObject({ waiting: 0, cancelled: 2 });
+  expect((await run('job remove --queue q -p acme')).error).toContain('--yes');
+  expect(await json('job remove --queue q -p acme -y')).toMatchObject({ removed: 1 });
+  expect(await json('job remove --queue q --partition-prefix acme/ -y')).toMatchObject({
+    removed: 3,
+  });
+  expect(await queen.countJobs()).toMatchObject({ waiting: 1, cancelled: 1 });
+});
+
 test('failed jobs are filtered, counted, shown with their stack and retried', async () => {
   const { queen, run, json } = await startCli();
   const { id } = await queen.queue('q').submit({ month: 5 }, { partition: 'a' });

@@ -1,6 +1,6 @@
 // `queen-ts job`: submitted jobs.
 
-import type { JobListOptions, JobRemovalOptions, JobStatus } from '@queen-ts/client';
+import type { JobFilter, JobListOptions, JobRemovalOptions, JobStatus } from '@queen-ts/client';
 import { JOB_STATES, isJobOpen } from '@queen-ts/client/internal';
 import { Option } from 'commander';
 import type { Command } from 'commander';
@@ -32,13 +32,22 @@ export function addJob(program: Command, context: CliContext): void {
   addRemove(job, context);
 }
 
+function withPartitions(command: Command): Command {
+  return command
+    .option('-p, --partition <name>', 'only in this partition', parseName)
+    .option('--partition-prefix <text>', 'only in partitions that start with this', parseName);
+}
+
+function filterOf({ queue, partition, partitionPrefix }: JobFilter): JobFilter {
+  return { queue, partition, partitionPrefix };
+}
+
 function addLists(job: Command, context: CliContext): void {
-  withExamples(brokerCommand(job, 'list', 'list jobs, newest first'), [
+  withExamples(withPartitions(brokerCommand(job, 'list', 'list jobs, newest first')), [
     'queen-ts job list --queue reports --state failed',
   ])
     .option('--queue <queue>', 'only in this queue', parseName)
     .addOption(new Option('--state <state>', 'only in this state').choices(JOB_STATES))
-    .option('-p, --partition <name>', 'only in this partition', parseName)
     .option('--parent <id>', 'only the children of this job', parseName)
     .option('-n, --limit <count>', 'most rows', parseCount, 100)
     .action((options: ConnectionOptions & JobListOptions & { limit: number }) =>
@@ -46,8 +55,8 @@ function addLists(job: Command, context: CliContext): void {
         printPages(context, out, {
           limit: options.limit,
           read: (limit, after) => {
-            const { queue, state, partition, parent } = options;
-            return queen.listJobs({ queue, state, partition, parent, limit, after });
+            const { state, parent } = options;
+            return queen.listJobs({ ...filterOf(options), state, parent, limit, after });
           },
           none: 'No jobs.',
           columns: [
@@ -63,13 +72,13 @@ function addLists(job: Command, context: CliContext): void {
       ),
     );
 
-  withExamples(brokerCommand(job, 'counts', 'count jobs by state'), [
-    'queen-ts job counts --queue reports',
+  withExamples(withPartitions(brokerCommand(job, 'counts', 'count jobs by state')), [
+    'queen-ts job counts --queue reports --partition-prefix acme/',
   ])
     .option('--queue <queue>', 'only in this queue', parseName)
-    .action((options: ConnectionOptions & { queue?: string }) =>
+    .action((options: ConnectionOptions & JobFilter) =>
       withBroker(context, options, async ({ queen, out }) => {
-        const counts = await queen.countJobs({ queue: options.queue, withLeaseExpired: true });
+        const counts = await queen.countJobs({ ...filterOf(options), withLeaseExpired: true });
         out.record(
           counts,
           JOB_STATES.map((state) => [
@@ -170,9 +179,10 @@ function addChanges(job: Command, context: CliContext): void {
 
 function addRemove(job: Command, context: CliContext): void {
   const ends = JOB_STATES.filter((it) => !isJobOpen(it));
-  withExamples(withYes(brokerCommand(job, 'remove', 'remove the records of finished jobs')), [
-    'queen-ts job remove --queue reports --state completed --older-than 1h --yes',
-  ])
+  withExamples(
+    withYes(withPartitions(brokerCommand(job, 'remove', 'remove the records of finished jobs'))),
+    ['queen-ts job remove --queue reports --state completed --older-than 1h --yes'],
+  )
     .requiredOption('--queue <queue>', 'their queue', parseName)
     .addOption(new Option('--state <state>', 'only in this state').choices(ends))
     .option(
@@ -183,11 +193,23 @@ function addRemove(job: Command, context: CliContext): void {
     .action(
       (options: ConnectionOptions & ConfirmOptions & JobRemovalOptions & { olderThan?: number }) =>
         withBroker(context, options, async ({ queen, out }) => {
-          const { queue, state, olderThan } = options;
+          const { queue, partition, partitionPrefix, state, olderThan } = options;
+          const where = [
+            queue,
+            partition && `partition ${partition}`,
+            partitionPrefix && `partitions that start with ${partitionPrefix}`,
+          ]
+            .filter(Boolean)
+            .join(', ');
           const age = olderThan ? ` that ended at least ${Math.ceil(olderThan / 1000)} s ago` : '';
-          const question = `Remove the records and results of the ${state ?? 'finished'} jobs in ${queue}${age}?`;
+          const question = `Remove the records and results of the ${state ?? 'finished'} jobs in ${where}${age}?`;
           await confirm(context, options, question);
-          const { removed, kept } = await queen.removeJobs({ queue, state, olderThan });
+          const { removed, kept } = await queen.removeJobs({
+            ...filterOf(options),
+            queue,
+            state,
+            olderThan,
+          });
           const rest = kept === 0 ? '' : `; ${kept} still needed`;
           if (removed === 0) throw new CliError(`no record was removed${rest}`, EXIT.NOTHING);
           out.result(

@@ -105,9 +105,11 @@ function addBusiest(parent: Command, context: CliContext): void {
   withExamples(brokerCommand(parent, 'keys', 'list the busiest keys'), ['queen-ts pool keys llm'])
     .argument('<pool>', 'the pool', parseName)
     .option('-n, --limit <count>', 'most rows', wholeNumber(1, 1000), 100)
-    .action((pool: string, options: ConnectionOptions & { limit: number }) =>
+    .option('--paused', 'list the paused keys instead, by name')
+    .action((pool: string, options: ConnectionOptions & { limit: number; paused?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
         const { keys, activeKeys, complete } = await queen.admin.listPoolKeys(pool, {
+          paused: options.paused,
           limit: options.limit,
         });
         out.list(
@@ -122,7 +124,7 @@ function addBusiest(parent: Command, context: CliContext): void {
             { header: 'RATE', value: (row) => rateText(row.rate) },
             { header: 'WEIGHT', value: (row) => row.weight },
           ],
-          'No key is active.',
+          options.paused ? 'No key is paused.' : 'No key is active.',
         );
         if (activeKeys > keys.length)
           out.note(`These are the busiest of ${activeKeys} active keys.`);

@@ -3,7 +3,7 @@
 import { invalidArgument, QueenError } from '../errors.ts';
 import type { TimerListOptions } from '../features/timers.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api, queryString } from '../http/paths.ts';
+import { api, named, queryString } from '../http/paths.ts';
 import type { Query } from '../http/paths.ts';
 import { refuseExtra, refusePartOfGroup } from '../input/narrowing.ts';
 import type { QueueSelection, QueueStats, TimeRange } from './monitoring-types.ts';
@@ -136,7 +136,11 @@ export class Admin extends PoolOperations {
   async explain(queue: string, group: string | null, partition: string): Promise<Explanation> {
     const name = group ?? QUEUE_MODE;
     return this.#http.get(
-      api`/consumer-groups/${name}/queues/${queue}/partitions/${partition}/explain`,
+      named(
+        api`/consumer-groups/${name}/queues/${queue}/partitions`,
+        ['partition', partition],
+        '/explain',
+      ),
     );
   }
 
@@ -259,7 +263,11 @@ export class Admin extends PoolOperations {
     const path =
       partition === undefined
         ? api`/consumer-groups/${group}/queues/${queue}/seek`
-        : api`/consumer-groups/${group}/queues/${queue}/partitions/${partition}/seek`;
+        : named(
+            api`/consumer-groups/${group}/queues/${queue}/partitions`,
+            ['partition', partition],
+            '/seek',
+          );
     return this.#http.write('POST', path, position);
   }
 

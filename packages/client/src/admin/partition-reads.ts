@@ -12,6 +12,8 @@ export interface FetchOptions {
   readonly offsets?: Readonly<Record<string, number>> | ReadonlyMap<string, number> | undefined;
   /** Per partition. The first record comes in any case. */
   readonly maxBytes?: number | undefined;
+  /** If this group is filtered, reads the messages that it gets, which have their own offsets. */
+  readonly asGroup?: string | undefined;
 }
 
 /** Records of one partition. */
@@ -57,7 +59,7 @@ export async function fetchRecords(
   http: HttpClient,
   queue: string,
   partitions: string | number | readonly (string | number)[],
-  { offsets = {}, maxBytes }: FetchOptions,
+  { offsets = {}, maxBytes, asGroup }: FetchOptions,
 ): Promise<Map<string, FetchedPartition>> {
   const asked = new Map<string, number>(offsets instanceof Map ? offsets : Object.entries(offsets));
   const names = listOf(partitions).map((name) => identifier('partition', name));
@@ -69,6 +71,7 @@ export async function fetchRecords(
       partition,
       offset,
       maxBytes,
+      asGroup,
     }));
     const body = await fetchEntries(http, entries);
     starts.clear();

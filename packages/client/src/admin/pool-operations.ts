@@ -106,8 +106,11 @@ export class PoolOperations extends QueueOperations {
     return this.#http.get(keyPath(pool, key));
   }
 
-  /** The busiest keys, followed by idle ones with a pause or an override. */
-  async listPoolKeys(pool: string, page: Pick<Page, 'limit'> = {}): Promise<PoolKeyList> {
+  /** The busiest keys, followed by idle ones with a pause or an override. With `paused`, a page of the paused keys by name. */
+  async listPoolKeys(
+    pool: string,
+    page: Page & { readonly paused?: boolean | undefined } = {},
+  ): Promise<PoolKeyList> {
     return this.#http.get(api`/pools/${pool}/keys` + queryString({ ...page }));
   }
 

@@ -2,7 +2,7 @@
 // version 0.2.0 or later.
 
 import type { HttpClient } from '../http/http-client.ts';
-import { api, queryString } from '../http/paths.ts';
+import { api, named, queryString } from '../http/paths.ts';
 import { refuseExtra, refuseOtherOptions } from '../input/narrowing.ts';
 import type {
   EraseResult,
@@ -165,7 +165,7 @@ export class QueueOperations {
     partition: string,
     options: PauseOptions = {},
   ): Promise<PartitionPauseChange> {
-    return this.#http.write('POST', `${partitionPath(queue, group, partition)}/pause`, options);
+    return this.#http.write('POST', partitionPath(queue, group, partition, '/pause'), options);
   }
 
   /** Ends the pause of a partition. A pause of its group or queue stays. */
@@ -174,7 +174,7 @@ export class QueueOperations {
     group: string | null,
     partition: string,
   ): Promise<PartitionPauseChange> {
-    return this.#http.write('POST', `${partitionPath(queue, group, partition)}/resume`);
+    return this.#http.write('POST', partitionPath(queue, group, partition, '/resume'));
   }
 
   /** Ends all backoffs of a group and the pauses of `pauseOnFailure`, so that its failed messages are delivered now. */
@@ -212,7 +212,7 @@ export class QueueOperations {
     ...extra: never[]
   ): Promise<RepairResult> {
     refuseExtra('repair()', extra, 'an offset belongs in the options');
-    return this.#http.write('POST', `${partitionPath(queue, group, partition)}/repair`, options);
+    return this.#http.write('POST', partitionPath(queue, group, partition, '/repair'), options);
   }
 
   /** Removes the messages of a queue, and keeps its options and groups. `dryRun` only counts them. */
@@ -271,9 +271,9 @@ export class QueueOperations {
       keepCopies === undefined ? args : [others, ...args.slice(1)],
       'findEntity() counts without erasing',
     );
-    const path =
-      api`/resources/queues/${queue}/partitions/${partition}` +
-      queryString({ keepCopies: keepCopies || undefined });
+    const path = named(api`/resources/queues/${queue}/partitions`, ['partition', partition], '', {
+      keepCopies: keepCopies || undefined,
+    });
     return this.#http.send({ method: 'DELETE', path, repeat: 'keyed', waitMs: ENTITY_SEARCH_MS });
   }
 
@@ -283,8 +283,13 @@ export class QueueOperations {
   }
 }
 
-function partitionPath(queue: string, group: string | null, partition: string): string {
-  return api`/consumer-groups/${group ?? QUEUE_MODE}/queues/${queue}/partitions/${partition}`;
+function partitionPath(
+  queue: string,
+  group: string | null,
+  partition: string,
+  action: string,
+): string {
+  return named(`${groupPath(queue, group)}/partitions`, ['partition', partition], action);
 }
 
 function groupPath(queue: string, group: string | null): string {

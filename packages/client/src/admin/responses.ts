@@ -15,6 +15,8 @@ export interface Caller {
   readonly clusterAccess: boolean;
   /** The `exp` claim, in seconds since the epoch. */
   readonly expiresAt: number | null;
+  /** True: this node has no encryption key, so it refuses pushes to queues that encrypt. */
+  readonly refusesEncrypted: boolean;
   /** `QUEEN_MAX_BODY_BYTES`, `QUEEN_MAX_HEADERS` and `QUEEN_MAX_HEADER_BYTES` of this node. */
   readonly pushLimits?: {
     readonly bodyBytes: number;
@@ -325,6 +327,8 @@ export type FiredTimer = {
   readonly timerKey: string;
   /** The transaction id of the message. */
   readonly txn: string | null;
+  /** The timer is gone, but nothing was pushed: the partition has a message with this transaction id. */
+  readonly duplicate?: boolean;
 };
 
 /** What a queue reads, and the queues and filtered groups that read it. */
@@ -849,6 +853,8 @@ export type PoolKeyDetail = {
 };
 
 export type PoolKeyList = {
+  /** With `paused`: the `after` of the next page. */
+  next?: string;
   /** Of all keys. */
   slots: number;
   /** The keys that have slots or ready partitions. */

@@ -45,6 +45,12 @@ const POP_OPTIONS = [
   'signal',
 ];
 
+/** Which nodes a call covers. */
+interface Reach {
+  /** Default: only the node that is asked. */
+  readonly allNodes?: boolean | undefined;
+}
+
 /** The options of an ephemeral queue. One that is left out has its default. */
 export interface EphemeralOptions {
   readonly maxBytes?: number;
@@ -252,22 +258,33 @@ export class Ephemeral {
     );
   }
 
-  /** The ephemeral queues of the node that is asked. */
-  async queues({ ownOptions }: { readonly ownOptions?: boolean } = {}): Promise<Body> {
-    return this.#connection.http.get(api`/ephemeral/queues` + queryString({ ownOptions }));
-  }
-
-  /** How much a queue holds on the node that is asked. */
-  async depth(queue: string, { group }: { readonly group?: string } = {}): Promise<Body> {
+  /** The ephemeral queues of the node that is asked, or of all. */
+  async queues({
+    ownOptions,
+    allNodes,
+  }: Reach & { readonly ownOptions?: boolean } = {}): Promise<Body> {
     return this.#connection.http.get(
-      api`/ephemeral/queues/${queue}/depth` + queryString({ group }),
+      api`/ephemeral/queues` + queryString({ ownOptions, allNodes }),
     );
   }
 
-  /** Drops the messages that a queue has on the node that is asked. */
-  async reset(queue: string, ...extra: never[]): Promise<Body> {
-    refuseExtra('ephemeral.reset()', extra, 'it acts on all partitions and groups of the queue');
-    const path = api`/ephemeral/reset`;
+  /** How much a queue holds on the node that is asked, or on all. */
+  async depth(
+    queue: string,
+    { group, allNodes }: Reach & { readonly group?: string } = {},
+  ): Promise<Body> {
+    return this.#connection.http.get(
+      api`/ephemeral/queues/${queue}/depth` + queryString({ group, allNodes }),
+    );
+  }
+
+  /** Drops the messages that a queue has on the node that is asked, or on all. */
+  async reset(queue: string, ...extra: [reach?: Reach]): Promise<Body> {
+    const [reach] = extra;
+    const isReach = extra.length === 1 && Object.keys(reach ?? {}).join() === 'allNodes';
+    if (!isReach)
+      refuseExtra('ephemeral.reset()', extra, 'it acts on all partitions and groups of the queue');
+    const path = api`/ephemeral/reset` + queryString({ allNodes: reach?.allNodes });
     const body = JSON.stringify({ queue });
     return this.#connection.http.send({ method: 'POST', path, body, repeat: 'unsafe' });
   }

@@ -5,7 +5,7 @@ import type { ClientParts } from '../core/client-parts.ts';
 import { withTraceContext } from '../core/telemetry.ts';
 import type { Telemetry } from '../core/telemetry.ts';
 import { invalidArgument } from '../errors.ts';
-import { api, queryString } from '../http/paths.ts';
+import { api, named, queryString } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
 import { payloadParser } from '../input/exact-json.ts';
 import { readHeaders } from '../input/headers.ts';
@@ -149,7 +149,7 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
     const partition = this.partitionName;
     if (partition !== undefined) {
       const timer = await this.#parts.connection.http.get<PeekedTimer>(
-        api`/timers/${queue}/${timerKey}`,
+        named(api`/timers/${queue}`, ['key', timerKey]),
       );
       if (timer.found && timer.partition !== partition) {
         throw invalidArgument(
@@ -173,7 +173,7 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
   /** Reads the timer with its payload. */
   async peek(): Promise<PeekedTimer<T>> {
     const { queue, timerKey } = this.address;
-    const path = api`/timers/${queue}/${timerKey}`;
+    const path = named(api`/timers/${queue}`, ['key', timerKey]);
     const timer = await this.#parts.connection.http.get<PeekedTimer<T>>(path);
     if (!timer.found) return timer;
     const bytes = Uint8Array.from(atob(timer.payload), (character) => character.charCodeAt(0));

@@ -2,7 +2,13 @@
 // a call itself and never forwards it.
 
 import type { Shipment, Watch } from '@queen-ts/ephemeral';
-import type { EphemeralAck, EphemeralPop, EphemeralPush, RequestId } from '@queen-ts/protocol';
+import type {
+  Access,
+  EphemeralAck,
+  EphemeralPop,
+  EphemeralPush,
+  RequestId,
+} from '@queen-ts/protocol';
 import type { OwnerView } from './ownership.ts';
 
 /** One call. A write that repeats a `requestId` returns the first result and changes nothing. */
@@ -28,6 +34,10 @@ export type EphemeralCall =
       readonly handed: Float64Array;
     }
   | { readonly op: 'delete'; readonly queue: string; readonly requestId?: RequestId | undefined }
+  | { readonly op: 'reset'; readonly queue: string; readonly requestId?: RequestId | undefined }
+  | { readonly op: 'list'; readonly access: Pick<Access, 'tenant' | 'grants'> | undefined }
+  /** The response is null if the receiver has no part of the queue. */
+  | { readonly op: 'depth'; readonly queue: string; readonly group: string | undefined }
   /** Records the result of the sender's reset, so that a retry does not reset the receiver too. */
   | { readonly op: 'wasReset'; readonly requestId: RequestId; readonly count: number }
   /** Removes a bounded number of a tenant's queues; the response is how many of them are left. */

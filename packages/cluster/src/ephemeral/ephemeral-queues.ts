@@ -2,7 +2,14 @@
 // its owner.
 
 import type { Clock, Rng } from '@queen-ts/base';
-import { depthOf, listingOf, MessageIdReader, PushRate } from '@queen-ts/ephemeral';
+import {
+  depthOf,
+  mergeDepths,
+  mergeListings,
+  listingOf,
+  MessageIdReader,
+  PushRate,
+} from '@queen-ts/ephemeral';
 import type {
   Allowance,
   Batch,
@@ -32,6 +39,7 @@ import { POP_GRACE_US } from '../broker/request.ts';
 import type { Scheduler } from '../node/scheduler.ts';
 import type { Settings } from '../replication/replica.ts';
 import type { CallTransport } from '../transport/calls/peer-calls.ts';
+import type { EphemeralCall } from './calls.ts';
 import { EphemeralCounters } from './counters.ts';
 import { EphemeralPeers } from './ephemeral-peers.ts';
 import { EphemeralService } from './ephemeral-service.ts';
@@ -290,6 +298,29 @@ export class EphemeralQueues {
     this.local.refresh();
     const queue = this.local.store.queues.get(name);
     return queue && depthOf(queue, group);
+  }
+
+  /** Like {@link reset}, on all owners. Rejects with BrokerError. */
+  async resetAll(queue: string, requestId?: RequestId): Promise<number> {
+    const counts = await this.#atOwners<number>({ op: 'reset', queue, requestId });
+    return counts.reduce((sum, it) => sum + it, 0);
+  }
+
+  /** Like {@link list}, over all owners. Rejects with BrokerError. */
+  async listAll(scope?: Access): Promise<EphemeralListing> {
+    const access = scope && { tenant: scope.tenant, ...(scope.grants && { grants: scope.grants }) };
+    return mergeListings(await this.#atOwners({ op: 'list', access }));
+  }
+
+  /** Like {@link depth}, over all owners. Rejects with BrokerError. */
+  async depthAll(queue: string, group: string | undefined): Promise<DepthView | undefined> {
+    const parts = await this.#atOwners<DepthView | null>({ op: 'depth', queue, group });
+    return mergeDepths(parts.filter((it) => it !== null));
+  }
+
+  async #atOwners<T>(call: EphemeralCall): Promise<T[]> {
+    const members = await this.peers.owners();
+    return allOwners(members.map((member) => this.peers.at<T>(member, call, this.#hop())));
   }
 
   /** Ends all long polls with an empty result. */

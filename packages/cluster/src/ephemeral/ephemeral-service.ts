@@ -1,6 +1,7 @@
 // Serves the ephemeral calls of other members, and those of this one.
 
 import type { Clock } from '@queen-ts/base';
+import { depthOf, listingOf } from '@queen-ts/ephemeral';
 import type { Batch } from '@queen-ts/ephemeral';
 import { BrokerError } from '@queen-ts/protocol';
 import type { EphemeralAck, EphemeralPush, RequestId } from '@queen-ts/protocol';
@@ -96,6 +97,16 @@ export class EphemeralService {
       case 'delete':
         knownGroups.forgetQueue(call.queue);
         return repeats.once(call.requestId, () => Number(local.delete(call.queue))) === 1;
+      case 'reset':
+        return repeats.once(call.requestId, () => local.store.reset(call.queue));
+      case 'list':
+        local.refresh();
+        return listingOf(local.store, call.access);
+      case 'depth': {
+        local.refresh();
+        const queue = local.store.queues.get(call.queue);
+        return queue === undefined ? null : depthOf(queue, call.group);
+      }
       case 'wasReset':
         return repeats.once(call.requestId, () => call.count);
       case 'deleteTenant':

@@ -19,7 +19,18 @@ import type {
 /** What requests may do with ephemeral queues. */
 export type EphemeralAccess = Pick<
   EphemeralQueues,
-  'isEnabled' | 'push' | 'pop' | 'release' | 'ack' | 'reset' | 'delete' | 'list' | 'depth'
+  | 'isEnabled'
+  | 'push'
+  | 'pop'
+  | 'release'
+  | 'ack'
+  | 'reset'
+  | 'delete'
+  | 'list'
+  | 'depth'
+  | 'resetAll'
+  | 'listAll'
+  | 'depthAll'
 >;
 
 /** Its methods are those of {@link EphemeralQueues}; they also fail with `forbidden`. */
@@ -69,6 +80,18 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
 
   depth(queue: string, group: string | undefined): DepthView | undefined {
     return this.#all.depth(this.#key(queue), group);
+  }
+
+  async resetAll(queue: string, requestId?: RequestId): Promise<number> {
+    return this.#all.resetAll(this.#key(queue), requestId);
+  }
+
+  listAll(): Promise<EphemeralListing> {
+    return this.#all.listAll(this.#access);
+  }
+
+  async depthAll(queue: string, group: string | undefined): Promise<DepthView | undefined> {
+    return this.#all.depthAll(this.#key(queue), group);
   }
 
   #key(queue: string): string {

@@ -1,4 +1,4 @@
-// The "Go to" dialog: finds a page, a queue, a partition or a message from the keyboard.
+// The "Go to" dialog: finds a page, a queue, a partition, its jobs or a message from the keyboard.
 
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useState } from 'react';
@@ -53,7 +53,7 @@ export function Jump(): ReactNode {
 function JumpDialog({ onClose }: { readonly onClose: () => void }): ReactNode {
   const [search, setSearch] = useState('');
   const [moves, setMoves] = useState(0);
-  const { targets, isLooking } = useTargets(search);
+  const { targets, isLooking } = useTargets(search.trim());
   const active = ((moves % targets.length) + targets.length) % targets.length;
   const onKeyDown = (event: KeyboardEvent): void => {
     const target = targets[active]?.target;
@@ -115,6 +115,12 @@ function useTargets(search: string): { readonly targets: Target[]; readonly isLo
     enabled: search !== '',
     refetchInterval: false,
   });
+  const jobs = useQuery({
+    queryKey: ['jobs-named', search],
+    queryFn: () => queen.listJobs({ partition: search, limit: 1 }),
+    enabled: search !== '',
+    refetchInterval: false,
+  });
   const targets: Target[] = [
     ...useSections().map((section) => ({ ...section, target: href([section.segment]) })),
     ...(search === '' ? [] : (queues.data?.queues ?? [])).map(({ name }) => ({
@@ -127,8 +133,14 @@ function useTargets(search: string): { readonly targets: Target[]; readonly isLo
     const target = links.partition(queue, partition);
     targets.push({ label: `${partition} in ${queue}`, icon: 'traces', target });
   }
+  if (jobs.data?.rows.length)
+    targets.push({
+      label: `Jobs of ${search}`,
+      icon: 'good',
+      target: links.jobs({ partition: search }),
+    });
   // It comes last and only when the lookups are done, so that a quick Enter never starts a search by mistake.
-  const isLooking = queues.isPlaceholderData || partitions.isLoading;
+  const isLooking = queues.isPlaceholderData || partitions.isLoading || jobs.isLoading;
   if (search !== '' && !isLooking && partitions.isSuccess) {
     const label = `Find the message with transaction id ${search}`;
     targets.push({ label, icon: 'search', target: links.find({ id: search }) });

@@ -75,8 +75,11 @@ export function Routes({ segments }: { readonly segments: readonly string[] }): 
     );
   }
   if (can(section.needs)) return render(segments[1] ?? '', segments[3] ?? '');
+  const [word, queue, , partition] = segments;
+  const isEphemeral = word === 'ephemeral';
+  const target = isEphemeral || word === 'queues' ? { queue, partition, isEphemeral } : {};
   return (
-    <Page title={section.label} actions={<PushAction />}>
+    <Page title={section.label} actions={<PushAction {...target} />}>
       <Card>
         <Empty title="Your token does not allow this page">
           {section.needs === 'write'

@@ -3,6 +3,7 @@
 import { Queen, QueenError } from '@queen-ts/client';
 import type { QueenOptions } from '@queen-ts/client';
 import { createSavedStore } from '../app/store.ts';
+import { toast, toasts } from '../app/toasts.ts';
 import { parseResponse } from '../text/exact-json.ts';
 
 const TIMEOUT_MS = 15_000;
@@ -13,23 +14,40 @@ export const BROKER_URL = new URL('.', location.href).href.replace(/\/$/, '');
 /** The person's JWT. It stays in this browser tab, and ends with it. */
 export const token = createSavedStore('sessionStorage', 'queen-token');
 
-const OPTIONS: QueenOptions = {
+const ignore = (): void => {};
+
+const RETRYING: QueenOptions = {
   url: BROKER_URL,
   handleSignals: false,
   bearerToken: token.get,
   parseJson: parseResponse,
+  // The SDK logs as errors what no caller would see, such as the broker's warning about a setting.
+  structuredLogs: true,
+  logger: {
+    info: ignore,
+    warn: ignore,
+    error: (_fields: object, message: string) => toast(message.replace(/^queen: /, ''), 'warning'),
+  },
 };
 
-/** The client of views and single actions. It does not retry, so that a failure is seen at once. */
-export const queen = new Queen({
-  ...OPTIONS,
+const IMPATIENT: QueenOptions = {
+  ...RETRYING,
   timeoutMillis: TIMEOUT_MS,
   retryAttempts: 1,
   retry429: { maxAttempts: 1 },
-});
+};
+
+/** The client of views and single actions. It does not retry, so that a failure is seen at once. */
+export let queen = new Queen(IMPATIENT);
 
 /** The client of work in many steps, which should outlast a change of leader. It retries. */
-export const bulkQueen = new Queen(OPTIONS);
+export let bulkQueen = new Queen(RETRYING);
+
+// Nothing outlasts a sign-out, and a client keeps a client token until it expires.
+token.subscribe(() => {
+  [queen, bulkQueen] = [new Queen(IMPATIENT), new Queen(RETRYING)];
+  toasts.set([]);
+});
 
 /** Whether `error` is a response with this status. */
 export function hasStatus(error: unknown, status: number): boolean {

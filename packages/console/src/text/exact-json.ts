@@ -10,7 +10,7 @@ const MAY_BE_INEXACT = /\d{16}|\d[\d.]{16}|\de[+-]?\d{3}\s*[,\]}]/i;
 
 const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
 
-/** The text of each payload that is an object or an array. A query that shares structure may lose it. */
+/** The text of each payload that is an object, an array or a wrapped number. A query that shares structure may lose it. */
 const SOURCES = new WeakMap<object, string>();
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[{}[\],:]/g;
@@ -19,7 +19,9 @@ const INDENTS_MAX = 40;
 /** Parses a response body for {@link stringifyExact}. */
 export function parseResponse(text: string): unknown {
   return parsePayloadsWith(text, (source) => {
-    const value: unknown = JSON.parse(wrapInexactNumbers(source));
+    const parsed: unknown = JSON.parse(wrapInexactNumbers(source));
+    const isRespelled = typeof parsed === 'number' && String(parsed) !== source;
+    const value = isRespelled ? { [WRAPPER_KEY]: source } : parsed;
     if (typeof value === 'object' && value !== null) SOURCES.set(value, source);
     return value;
   });

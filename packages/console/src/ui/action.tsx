@@ -3,17 +3,21 @@
 
 import { QueenError } from '@queen-ts/client';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
-import { useState } from 'react';
+import { useEffect, useRef, useState } from 'react';
 import type { ReactNode } from 'react';
 import { useAccess } from '../app/access.ts';
 import type { Permission } from '../app/access.ts';
 import { createStore, useStore } from '../app/store.ts';
+import { toast } from '../app/toasts.ts';
+import { token } from '../broker/client.ts';
 import { Dialog } from './dialog.tsx';
 import { Field } from './fields.tsx';
 import { Icon } from './icon.tsx';
 import type { IconName } from './icon.tsx';
+import { Facts } from './page.tsx';
+import { Showing, useShown } from './shown.tsx';
+import type { Shown } from './shown.tsx';
 import { Failure } from './states.tsx';
-import { toast } from './toasts.tsx';
 import { Text } from './values.tsx';
 
 /** Held outside the page, so that a dialog outlives a row that a refresh removes. */
@@ -29,7 +33,7 @@ export function ActionOutlet(): ReactNode {
   return useStore(openDialog);
 }
 
-/** A button that opens `children`, a dialog, as they are at the time of the click. */
+/** A button that opens `children`, a dialog, as they are at the time of the click. It is off while the page is stale. */
 export function Action(props: {
   readonly label: string;
   /** Without this permission there is no button. */
@@ -37,15 +41,24 @@ export function Action(props: {
   /** Classes of the button: `primary`, `danger`, `small`. */
   readonly look?: string;
   readonly icon?: IconName;
+  /** What it acts on, beyond what the page around it names. */
+  readonly on?: Shown['names'];
   readonly children: ReactNode;
 }): ReactNode {
+  const { names, verify, isStale } = useShown();
   if (!useAccess().can(props.needs)) return null;
+  const dialog = (
+    <Showing names={{ ...names, ...props.on }} verify={verify}>
+      {props.children}
+    </Showing>
+  );
   return (
     <button
       type="button"
       className={`button ${props.look ?? ''}`}
       aria-haspopup="dialog"
-      onClick={() => openDialog.set(props.children)}
+      disabled={isStale}
+      onClick={() => openDialog.set(dialog)}
     >
       {props.icon && <Icon name={props.icon} />}
       {props.label}
@@ -73,14 +86,11 @@ interface ConfirmProps {
 export function Confirm(props: ConfirmProps): ReactNode {
   const { title, verb, isDestructive, isDisabled, typedName, run, children } = props;
   const [typed, setTyped] = useState('');
-  const queries = useQueryClient();
-  const action = useMutation({
-    mutationFn: run,
-    onSuccess: (text) => toast(text),
-    // It may fail after the person has closed the dialog.
-    onError: (error) => openDialog.get() === null && toast(`${title}: ${error.message}`, 'bad'),
-    onSettled: () => void queries.invalidateQueries(),
-  });
+  const action = useRun(title, run);
+  const { names = {} } = useShown();
+  const named = Object.entries(names).flatMap(([label, name]) =>
+    name ? [[label, <Text key={label}>{name}</Text>] as const] : [],
+  );
   // A name with a line break or a control character cannot be typed.
   const mustType = typedName !== undefined && !/\p{C}/u.test(typedName);
   const isBlocked = isDisabled || action.isPending || (mustType && typed !== typedName);
@@ -91,9 +101,10 @@ export function Confirm(props: ConfirmProps): ReactNode {
         className="stack"
         onSubmit={(event) => {
           event.preventDefault();
-          if (!isBlocked) action.mutate(undefined, { onSuccess: closeAction });
+          if (!isBlocked) action.start();
         }}
       >
+        {named.length > 0 && <Facts of={Object.fromEntries(named)} />}
         {children}
         {mustType && <Field label="Type its name to confirm" value={typed} onChange={setTyped} />}
         {action.error && <Failure title={failureTitle(action.error)} error={action.error} />}
@@ -111,6 +122,43 @@ export function Confirm(props: ConfirmProps): ReactNode {
       </form>
     </Dialog>
   );
+}
+
+/** Runs an action once at a time. Its end is reported also if the dialog was closed, but not after a sign-out. */
+function useRun(
+  title: string,
+  run: ConfirmProps['run'],
+): { readonly start: () => void; readonly isPending: boolean; readonly error: Error | null } {
+  const { verify } = useShown();
+  const queries = useQueryClient();
+  const [owner] = useState(token.get);
+  // `isPending` changes only with the next render, which a second click can precede.
+  const isStarted = useRef(false);
+  const isOpen = useRef(false);
+  useEffect(() => {
+    isOpen.current = true;
+    return () => void (isOpen.current = false);
+  }, []);
+  const { mutate, isPending, error } = useMutation({
+    async mutationFn() {
+      await verify?.();
+      return run();
+    },
+    onSuccess(text) {
+      if (token.get() === owner) toast(text);
+      if (isOpen.current) closeAction();
+    },
+    onError({ message }) {
+      isStarted.current = false;
+      if (!isOpen.current && token.get() === owner) toast(`${title}: ${message}`, 'bad');
+    },
+    onSettled: () => void queries.invalidateQueries(),
+  });
+  const start = (): void => {
+    if (!isStarted.current) mutate();
+    isStarted.current = true;
+  };
+  return { start, isPending, error };
 }
 
 /** The name of what an action affects. */

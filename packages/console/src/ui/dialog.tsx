@@ -3,6 +3,7 @@
 import { useId, useLayoutEffect, useRef } from 'react';
 import type { ReactNode } from 'react';
 import { Icon } from './icon.tsx';
+import { raiseToasts } from './toasts.tsx';
 
 interface DialogProps {
   readonly title: ReactNode;
@@ -20,6 +21,7 @@ export function Dialog({ title, onClose, isDrawer = false, children }: DialogPro
   useLayoutEffect(() => {
     const dialog = element.current!;
     dialog.showModal();
+    raiseToasts();
     dialog.querySelector<HTMLElement>('input:not([type=radio]), textarea, :checked')?.focus();
     return () => dialog.close();
   }, []);

@@ -1,10 +1,11 @@
 // Form fields, and the search box that filters a view through its address.
 
-import { useEffect, useId, useRef, useState } from 'react';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'react';
 import type { InputHTMLAttributes, ReactNode } from 'react';
 import { replaceParams, useAddress } from '../app/location.ts';
 import { formatTime } from '../text/format.ts';
 import { Icon } from './icon.tsx';
+import { unappliedFilters } from './shown.tsx';
 
 const TYPING_PAUSE_MS = 250;
 
@@ -74,7 +75,16 @@ export function Choices<Value extends string>(props: {
   );
 }
 
-/** Edits the parameter `param` of the address as the person types, and returns to the first page. */
+/** Turns the page's actions off while a filter shows input that is not applied. */
+function useUnapplied(isUnapplied: boolean): void {
+  useLayoutEffect(() => {
+    if (!isUnapplied) return undefined;
+    unappliedFilters.set(unappliedFilters.get() + 1);
+    return () => unappliedFilters.set(unappliedFilters.get() - 1);
+  }, [isUnapplied]);
+}
+
+/** Edits the parameter `param` of the address as the person types, without outer spaces, and returns to the first page. */
 export function Search(props: {
   readonly label: string;
   readonly param?: string;
@@ -85,15 +95,22 @@ export function Search(props: {
   const applied = useAddress().params[param] ?? '';
   const [draft, setDraft] = useState<string>();
   const timer = useRef(0);
+  const sent = useRef<string>(undefined);
   useEffect(() => () => clearTimeout(timer.current), []);
-  if (draft === applied) setDraft(undefined);
+  const [seen, setSeen] = useState(applied);
+  if (seen !== applied) {
+    setSeen(applied);
+    // A link has changed the filter, unless this is the input from before the last keystroke.
+    if (applied !== sent.current) setDraft(undefined);
+  }
+  useUnapplied(draft !== undefined && draft.trim() !== applied);
   const change = (text: string): void => {
     setDraft(text);
     clearTimeout(timer.current);
-    timer.current = window.setTimeout(
-      () => replaceParams({ [param]: text, page: undefined, after: undefined }),
-      TYPING_PAUSE_MS,
-    );
+    timer.current = window.setTimeout(() => {
+      sent.current = text.trim();
+      replaceParams({ [param]: sent.current, page: undefined, after: undefined });
+    }, TYPING_PAUSE_MS);
   };
   return (
     <div className="search">
@@ -129,6 +146,11 @@ export function TimeFilter({
 }): ReactNode {
   const appliedMs = Date.parse(useAddress().params[param] ?? '');
   const [draft, setDraft] = useState<string>();
+  // The browser gives an incomplete time as the empty text, and often without a change event.
+  const [isIncomplete, setIsIncomplete] = useState(false);
+  useUnapplied(isIncomplete);
+  const check = ({ currentTarget }: { currentTarget: HTMLInputElement }): void =>
+    setIsIncomplete(currentTarget.validity.badInput);
   const change = (local: string): void => {
     setDraft(local);
     replaceParams({ [param]: new Date(local).toJSON() ?? undefined, after: undefined });
@@ -144,9 +166,22 @@ export function TimeFilter({
           draft ??
           (Number.isNaN(appliedMs) ? '' : formatTime(appliedMs).slice(0, 16).replace(' ', 'T'))
         }
-        onChange={(event) => change(event.target.value)}
-        onBlur={() => setDraft(undefined)}
+        aria-invalid={isIncomplete}
+        onKeyUp={check}
+        onChange={(event) => {
+          check(event);
+          change(event.target.value);
+        }}
+        onBlur={(event) => {
+          check(event);
+          setDraft(undefined);
+        }}
       />
+      {isIncomplete && (
+        <small className="toned bad" role="alert">
+          Not applied: give a date and a time.
+        </small>
+      )}
     </label>
   );
 }

@@ -3,6 +3,8 @@
 import { Fragment, useEffect } from 'react';
 import type { ReactNode } from 'react';
 import { withVisibleControls } from '../text/format.ts';
+import { Showing } from './shown.tsx';
+import type { Shown } from './shown.tsx';
 import { Text } from './values.tsx';
 
 /** A link with its text. */
@@ -17,11 +19,13 @@ interface PageProps {
   /** The pages above this one. */
   readonly crumbs?: readonly Destination[];
   readonly actions?: ReactNode;
+  /** What all of its actions apply to. */
+  readonly shows?: Shown | undefined;
   readonly children: ReactNode;
 }
 
 /** A page with its heading. Sets the title of the browser tab. */
-export function Page({ title, subtitle, crumbs, actions, children }: PageProps): ReactNode {
+export function Page({ title, subtitle, crumbs, actions, shows, children }: PageProps): ReactNode {
   useEffect(() => {
     document.title = `${withVisibleControls(title)} · Queen TS`;
   }, [title]);
@@ -43,9 +47,13 @@ export function Page({ title, subtitle, crumbs, actions, children }: PageProps):
           </h1>
           {subtitle && <p className="muted">{subtitle}</p>}
         </div>
-        {actions && <div className="row">{actions}</div>}
+        {actions && (
+          <div className="row">
+            <Showing {...shows}>{actions}</Showing>
+          </div>
+        )}
       </header>
-      {children}
+      <Showing {...shows}>{children}</Showing>
     </div>
   );
 }

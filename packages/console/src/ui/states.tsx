@@ -8,6 +8,7 @@ import { BROKER_URL, isOutage } from '../broker/client.ts';
 import { literal } from '../text/format.ts';
 import { Code } from './code.tsx';
 import { Icon } from './icon.tsx';
+import { Showing } from './shown.tsx';
 import { Text } from './values.tsx';
 import type { Tone } from './values.tsx';
 
@@ -58,7 +59,7 @@ export function Loaded<T>(props: {
   return (
     <>
       {error && !isOutage(error) && <Failure title="This may be out of date" error={error} />}
-      {props.children(data)}
+      <Showing isStale={props.query.isPlaceholderData}>{props.children(data)}</Showing>
     </>
   );
 }

@@ -58,12 +58,15 @@ export function flowControlCases(scene: () => Scene): void {
     const page = await scene().open(at('groups', group, 'queues', queue));
     const dialog = await openDialog(page, 'Change limits');
     await dialog.getByRole('spinbutton', { name: 'Deliveries' }).fill('0');
+    const period = dialog.getByLabel('In seconds').first();
+    expect(await period.inputValue()).toBe('');
+    await period.fill('60');
     await button(dialog, 'Save').click();
     await expectText(dialog, 'rate.count');
     await dialog.getByRole('spinbutton', { name: 'Deliveries' }).fill('100');
     await dialog.getByLabel('Messages in flight').fill('20');
     await confirm(dialog, 'Save', 'Saved');
-    await expectText(card(page, 'Limits'), /100 in 1 s, at most 100 at once.*0 of at most 20/);
+    await expectText(card(page, 'Limits'), /100 in 60 s, at most 100 at once.*0 of at most 20/);
   });
 
   test('repairs the head, and not a message that has become the head since', async () => {

@@ -78,7 +78,7 @@ export function jobCases(scene: () => Scene): void {
     await expect.poll(() => rowsOf(page, 'Jobs').count(), POLL).toBe(3);
     await page.getByLabel('Queue', { exact: true }).fill('reports');
     await expectText(states, 'All 2 Waiting 2');
-    await page.getByLabel('Partition').fill('a');
+    await page.getByLabel('Partition', { exact: true }).fill('a');
     await expect.poll(() => rowsOf(page, 'Jobs').count(), POLL).toBe(1);
     await page.getByLabel(`Select ${first.id}`).click();
     await confirm(await openDialog(page, 'Cancel 1 job'), 'Cancel 1 job', first.id);
@@ -114,7 +114,7 @@ export function jobCases(scene: () => Scene): void {
       /^failed .* Step 1 13 completed, 1 failed failed .*pages-1 .* Step 0 .* failed .*lines-0 unreadable<script>.*lines-1 .*pages-13/,
     );
     await button(tree, 'Show more children').click();
-    await expectText(tree, /pages-13 .* Step 0 completed .*"cover.png"$/);
+    await expectText(tree, /Step 0 completed .*"cover.png" Step 1 .*pages-13/);
     expect(await tree.evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
 
     const [line] = (await queen.listJobs({ queue: 'lines', state: 'failed' })).rows;

@@ -8,9 +8,16 @@ import { deadLetter } from './dead-letters.ts';
 
 const NEGLECTED = hostile('neglected');
 
-/** Pushes a message that nobody consumes, so that it is old when the test runs. */
+/** Pushes a message that nobody consumes and one that fails, so that they are old when the test runs. */
 export async function startBacklog({ queen }: Scene): Promise<void> {
   await queen.queue(NEGLECTED).push({ data: 0 });
+  const blocked = () => queen.queue('blocked').partition('order-7');
+  await queen
+    .queue('blocked')
+    .config({ backoffMs: [3_600_000] })
+    .create();
+  await blocked().push({ data: 0 });
+  await queen.ack(await blocked().pop(), 'failed');
 }
 
 /** Declares the tests. */
@@ -23,6 +30,7 @@ export function overviewCases(scene: () => Scene): void {
     const page = await scene().open(at());
     const attention = card(page, 'Needs attention');
     await expectText(attention, `No consumer: ${NEGLECTED} 20,001 messages pending`);
+    await expectText(attention, 'Blocked by a failure: order-7 of blocked');
     await expectText(attention, `Lag is growing: ${NEGLECTED}`);
     await expectText(attention, `Dead letters: ${hostile('poison')} 1 message`);
     await expectText(attention, 'Disk is filling: nodes 1, 2, 3');

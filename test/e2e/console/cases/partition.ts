@@ -37,6 +37,6 @@ export function partitionCases(scene: () => Scene): void {
     await expectText(rowsOf(page, 'Messages'), / 1 Pending .* 0 Next /);
     await page.getByLabel('Consumer group').selectOption('fast');
     await expectText(delivery, /Caught up.*At offset 3/);
-    await expectText(rowsOf(page, 'Messages'), /^2 Done .* 1 Done .* 0 Done /);
+    await expectText(rowsOf(page, 'Messages'), /^2 Passed .* 1 Passed .* 0 Passed /);
   });
 }

@@ -53,7 +53,7 @@ export function queueCases(scene: () => Scene): void {
     const { ephemeral } = scene().queen;
     const queue = hostile('presence');
     await ephemeral.configure(queue, { maxLength: 500, ttlSeconds: 600 });
-    // Enough partitions that node 1 owns some.
+    // Enough partitions that every node owns some.
     await Promise.all(
       times(60, (i) => ephemeral.push(queue, [i], { partition: hostile(`p${i}`) })),
     );
@@ -61,7 +61,8 @@ export function queueCases(scene: () => Scene): void {
     await link(page, queue).click();
     await expectText(card(page, 'Options'), 'Time to live 10m');
     await expectText(rowsOf(page, 'Partitions').first(), `${hostile('')} 1`);
-    await confirm(await openDialog(page, 'Reset'), 'Reset', /Dropped [1-9]\d* message/);
+    await expectText(stat(page, 'Messages'), /^60 /);
+    await confirm(await openDialog(page, 'Reset'), 'Reset', 'Dropped 60 messages');
     await expectText(stat(page, 'Messages'), /^0 /);
     const deletion = await openDialog(page, 'Delete queue');
     await deletion.getByLabel('Type its name to confirm').fill(queue);

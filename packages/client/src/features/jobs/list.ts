@@ -3,16 +3,32 @@
 import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument } from '../../errors.ts';
 import { api, queryString } from '../../http/paths.ts';
+import type { Query } from '../../http/paths.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { JOB_STATES, isOpen } from './status.ts';
 import type { JobCounts, JobState, JobStatus } from './status.ts';
 import { JOBS_MAX } from './waits.ts';
 
-/** Which page of jobs to list. */
-export interface JobListOptions {
+/** Which jobs to list, count or remove. */
+export interface JobFilter {
   readonly queue?: string | undefined;
-  readonly state?: JobState | undefined;
   readonly partition?: string | number | undefined;
+  /** The start of the partition's name, such as `'acme/'`. The broker reads every job of the queue for it. */
+  readonly partitionPrefix?: string | undefined;
+}
+
+const FILTER = ['queue', 'partition', 'partitionPrefix'] as const;
+
+function filterOf({ queue, partition, partitionPrefix }: JobFilter): Query {
+  if (queue !== undefined) nonEmpty('queue', queue);
+  if (partition !== undefined) identifier('partition', partition);
+  if (partitionPrefix !== undefined) nonEmpty('partitionPrefix', partitionPrefix);
+  return { queue, partition, partitionPrefix };
+}
+
+/** Which page of jobs to list. */
+export interface JobListOptions extends JobFilter {
+  readonly state?: JobState | undefined;
   /** The id of a job: only its children, from all its steps. */
   readonly parent?: string | undefined;
   /** The `nextAfter` of the previous page. */
@@ -28,7 +44,7 @@ export interface JobPage {
 }
 
 /** Which records of finished jobs to remove. */
-export interface JobRemovalOptions {
+export interface JobRemovalOptions extends JobFilter {
   readonly queue: string;
   /** Default: every end. */
   readonly state?: Exclude<JobState, 'waiting' | 'running'> | undefined;
@@ -41,19 +57,18 @@ const REMOVAL_MS = 600_000;
 
 /** Reads one page. It goes on through the empty pages that the broker returns during a long search. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
-  knownKeys('listJobs()', options, ['queue', 'state', 'partition', 'parent', 'after', 'limit']);
-  const { queue, state, partition, parent, after, limit = 100 } = options;
+  knownKeys('listJobs()', options, [...FILTER, 'state', 'parent', 'after', 'limit']);
+  const { state, parent, after, limit = 100 } = options;
   const page = {
     after: after ?? undefined,
     limit: Math.min(wholeNumber('limit', limit, 1), JOBS_MAX),
   };
-  if (queue !== undefined) nonEmpty('queue', queue);
-  if (partition !== undefined) identifier('partition', partition);
+  const filter = filterOf(options);
   if (state !== undefined && !JOB_STATES.includes(state))
     throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
   if (parent !== undefined) nonEmpty('parent', parent);
   for (;;) {
-    const path = api`/jobs` + queryString({ queue, state, partition, parent, ...page });
+    const path = api`/jobs` + queryString({ ...filter, state, parent, ...page });
     const { jobs, next } = await parts.consumers.jobRoutes.send<{
       jobs: JobStatus[];
       next?: string | null;
@@ -66,11 +81,10 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
 /** Reads the number of records in each state. */
 export async function countJobs(
   { consumers }: ClientParts,
-  options: Pick<JobListOptions, 'queue'> & { readonly withLeaseExpired?: boolean | undefined },
+  options: JobFilter & { readonly withLeaseExpired?: boolean | undefined },
 ): Promise<JobCounts> {
-  knownKeys('countJobs()', options, ['queue', 'withLeaseExpired']);
-  if (options.queue !== undefined) nonEmpty('queue', options.queue);
-  const path = api`/jobs/counts` + queryString({ queue: options.queue });
+  knownKeys('countJobs()', options, [...FILTER, 'withLeaseExpired']);
+  const path = api`/jobs/counts` + queryString(filterOf(options));
   const { counts, leaseExpired } = await consumers.jobRoutes.send<{
     counts: JobCounts;
     leaseExpired?: number;
@@ -83,7 +97,7 @@ export async function removeJobs(
   { consumers: { jobRoutes } }: ClientParts,
   options: JobRemovalOptions,
 ): Promise<{ removed: number; kept: number }> {
-  knownKeys('removeJobs()', options, ['queue', 'state', 'olderThan']);
+  knownKeys('removeJobs()', options, [...FILTER, 'state', 'olderThan']);
   const { queue, state, olderThan = 0 } = options;
   nonEmpty('queue', queue);
   const ends = JOB_STATES.filter((it) => !isOpen(it));
@@ -94,6 +108,6 @@ export async function removeJobs(
       ? durationMs('olderThan', olderThan)
       : wholeNumber('olderThan', olderThan, 0);
   const olderThanSeconds = Math.ceil(ms / 1000);
-  const path = api`/jobs` + queryString({ queue, state, olderThanSeconds });
+  const path = api`/jobs` + queryString({ ...filterOf(options), state, olderThanSeconds });
   return jobRoutes.send(path, { method: 'DELETE', repeat: 'keyed', waitMs: REMOVAL_MS });
 }

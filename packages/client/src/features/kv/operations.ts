@@ -49,11 +49,12 @@ export class KvOperations {
   }
 
   put(ns: string, key: KvKey, value: unknown, options: KvPutOptions = {}): KvOperation {
-    knownKeys('put()', options, [...EXPIRY, ...CONDITION]);
+    knownKeys('put()', options, [...EXPIRY, ...CONDITION, 'keepTtl']);
     if (value === undefined || typeof value === 'function' || typeof value === 'symbol') {
       throw invalidArgument('the value must be JSON: use null for no value');
     }
-    return { ...keyed('put', ns, key), value, ...this.#expiry(options), ...conditionOf(options) };
+    const expiry = { ...this.#expiry(options), ...(options.keepTtl && { keepTtl: true }) };
+    return { ...keyed('put', ns, key), value, ...expiry, ...conditionOf(options) };
   }
 
   putIfAbsent(ns: string, key: KvKey, value: unknown, options: KvCreateOptions = {}): KvOperation {

@@ -23,7 +23,11 @@ export interface KvCondition {
   readonly required?: boolean | undefined;
 }
 
-export type KvPutOptions = KvExpiry & KvCondition;
+export type KvPutOptions = KvExpiry &
+  KvCondition & {
+    /** A key that exists keeps its expiry. The given one applies only to a new key. */
+    readonly keepTtl?: boolean | undefined;
+  };
 export type KvCreateOptions = KvExpiry & Pick<KvCondition, 'required'>;
 export type KvCheckOptions = KvCondition & { readonly expect: number };
 

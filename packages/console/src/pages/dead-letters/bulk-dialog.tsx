@@ -84,6 +84,11 @@ export function BulkDialog({ kind, filter }: BulkProps): ReactNode {
   );
 }
 
+/** Only the broker's default refuses a replay to a group that was deleted, which nobody would receive. */
+export function audienceOption(audience: Audience): { readonly onlyFailedGroup?: false } {
+  return audience === 'all' ? { onlyFailedGroup: false } : {};
+}
+
 /** Chooses who receives replayed messages. */
 export function AudienceChoice(props: {
   readonly value: Audience;
@@ -138,7 +143,7 @@ async function work(
   }
   const { moved, duplicates } = await bulkQueen.deadLetters.redrive(filter, {
     ...steps,
-    onlyFailedGroup: job.audience === 'failed',
+    ...audienceOption(job.audience),
     onProgress: (totals) => onProgress(totals.moved),
   });
   return { finished: moved, kept: duplicates };

@@ -19,7 +19,7 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { Id, NameLink, Time } from '../../ui/values.tsx';
 import { Headers } from '../headers.tsx';
 import { MessageTrace } from '../traces/message-trace.tsx';
-import { AudienceChoice } from './bulk-dialog.tsx';
+import { AudienceChoice, audienceOption } from './bulk-dialog.tsx';
 import type { Audience } from './bulk-dialog.tsx';
 
 /** Most dead letters of one partition and instant that are searched for the one in the address. */
@@ -104,10 +104,10 @@ function Letter({ letter }: { readonly letter: DeadLetter }): ReactNode {
       <Json value={letter.data} />
       <MessageTrace partitionId={letter.partitionId} transactionId={letter.transactionId} />
       <div className="dialog-actions">
-        <Action label="Edit and replay" needs="write">
+        <Action label="Edit and replay" needs="write" on={{ Group: groupLabel(group) }}>
           <ReplayDialog letter={letter} isEdited />
         </Action>
-        <Action label="Replay" needs="write" look="primary">
+        <Action label="Replay" needs="write" look="primary" on={{ Group: groupLabel(group) }}>
           <ReplayDialog letter={letter} />
         </Action>
       </div>
@@ -124,7 +124,7 @@ function ReplayDialog(props: {
   const [audience, setAudience] = useState<Audience>('failed');
   const run = async (): Promise<string> => {
     const { result } = await queen.deadLetters.replay(letter.id, {
-      onlyFailedGroup: audience === 'failed',
+      ...audienceOption(audience),
       payload: isEdited ? parseTyped('payload', text) : undefined,
     });
     if (result === 'duplicate')

@@ -1,4 +1,4 @@
-// Ephemeral queues: the list, and one queue. A node reports only the partitions that it holds itself.
+// Ephemeral queues: the list, and one queue.
 
 import type { EphemeralDepth, EphemeralQueueList, EphemeralReset } from '@queen-ts/client/internal';
 import { useQuery } from '@tanstack/react-query';
@@ -20,7 +20,8 @@ import { PushAction } from '../queues/push-action.tsx';
 
 type EphemeralRow = EphemeralQueueList['queues'][number];
 
-const SCOPE = 'In memory only. In a cluster, the figures cover the partitions on this node.';
+const SCOPE = 'In memory only. The figures and actions cover all nodes.';
+const ALL = { allNodes: true };
 
 const COLUMNS: readonly Column<EphemeralRow>[] = [
   {
@@ -75,7 +76,7 @@ export function EphemeralQueuesPage(): ReactNode {
   const search = useAddress().params['search']?.toLowerCase() ?? '';
   return (
     <Page title="Ephemeral queues" subtitle={SCOPE} actions={<PushAction isEphemeral />}>
-      <Card title="On this node" tools={<Search label="Search queues" />}>
+      <Card title="Queues" tools={<Search label="Search queues" />}>
         <Loaded query={useEphemeralQueues()}>
           {({ queues }) => {
             if (queues.length === 0)
@@ -129,7 +130,7 @@ export function EphemeralQueuePage({ queue }: { readonly queue: string }): React
             <Queue row={row} />
           ) : (
             <Card>
-              <Empty title="This node does not have this queue" code={pushCode(queue)} />
+              <Empty title="This queue does not exist" code={pushCode(queue)} />
             </Card>
           )
         }
@@ -142,7 +143,7 @@ function Queue({ row }: { readonly row: EphemeralRow }): ReactNode {
   const { queue, drops, options } = row;
   const depth = useQuery({
     queryKey: ['ephemeral', queue],
-    queryFn: () => shaped<EphemeralDepth>(queen.ephemeral.depth(queue)),
+    queryFn: () => shaped<EphemeralDepth>(queen.ephemeral.depth(queue, ALL)),
   });
   return (
     <>
@@ -186,7 +187,7 @@ function Queue({ row }: { readonly row: EphemeralRow }): ReactNode {
         <Loaded query={depth}>
           {({ partitions }) =>
             partitions.length === 0 ? (
-              <Empty title="No partitions on this node" code={pushCode(queue)} />
+              <Empty title="No partitions" code={pushCode(queue)} />
             ) : (
               <PagedTable
                 label="Partitions"
@@ -224,13 +225,13 @@ function Options({ row }: { readonly row: EphemeralRow }): ReactNode {
 
 function ResetDialog({ row: { queue, depth } }: { readonly row: EphemeralRow }): ReactNode {
   const run = async (): Promise<string> => {
-    const { dropped } = await shaped<EphemeralReset>(queen.ephemeral.reset(queue));
+    const { dropped } = await shaped<EphemeralReset>(queen.ephemeral.reset(queue, ALL));
     return `Dropped ${plural(dropped, 'message')} of ${queue}.`;
   };
   return (
     <Confirm title="Reset queue" verb="Reset" isDestructive run={run}>
       <p>
-        This drops the {plural(depth, 'message')} that <Subject>{queue}</Subject> has on this node.
+        This drops the {plural(depth, 'message')} that <Subject>{queue}</Subject> has, on all nodes.
         It cannot be undone.
       </p>
     </Confirm>
@@ -246,7 +247,8 @@ function DeleteDialog({ queue }: { readonly queue: string }): ReactNode {
   return (
     <Confirm title="Delete queue" verb="Delete" isDestructive typedName={queue} run={run}>
       <p>
-        This deletes <Subject>{queue}</Subject> with its messages and options. It cannot be undone.
+        This deletes <Subject>{queue}</Subject> on all nodes, with its messages and options. It
+        cannot be undone.
       </p>
     </Confirm>
   );
@@ -255,7 +257,7 @@ function DeleteDialog({ queue }: { readonly queue: string }): ReactNode {
 function useEphemeralQueues(): UseQueryResult<EphemeralQueueList> {
   return useQuery({
     queryKey: ['ephemeral'],
-    queryFn: () => shaped<{ queues: EphemeralRow[] }>(queen.ephemeral.queues()),
+    queryFn: () => shaped<{ queues: EphemeralRow[] }>(queen.ephemeral.queues(ALL)),
   });
 }
 

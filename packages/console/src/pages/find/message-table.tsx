@@ -8,11 +8,13 @@ import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Badge, NameLink, Time } from '../../ui/values.tsx';
 import type { Tone } from '../../ui/values.tsx';
+import { Passed } from '../passed.tsx';
 
-const STATUSES: Readonly<Record<FoundMessage['status'], readonly [Tone, string]>> = {
+const STATUSES: Readonly<
+  Record<Exclude<FoundMessage['status'], 'completed'>, readonly [Tone, string]>
+> = {
   pending: ['neutral', 'Pending'],
   processing: ['info', 'In flight'],
-  completed: ['good', 'Completed'],
   dead_letter: ['bad', 'Dead letter'],
 };
 
@@ -47,10 +49,12 @@ const COLUMNS: readonly Column<FoundMessage>[] = [
     header: 'Status',
     isOptional: true,
     cell: ({ status, skippedBy }) =>
-      skippedBy && status === 'completed' ? (
+      status !== 'completed' ? (
+        <Badge tone={STATUSES[status][0]}>{STATUSES[status][1]}</Badge>
+      ) : skippedBy ? (
         <Badge tone="warning">Skipped</Badge>
       ) : (
-        <Badge tone={STATUSES[status][0]}>{STATUSES[status][1]}</Badge>
+        <Passed />
       ),
   },
   {

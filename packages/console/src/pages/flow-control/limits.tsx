@@ -112,7 +112,7 @@ export function RateFields(props: {
 
 /** A rate as its fields show it. */
 export function draftOf(rate: RateLimit | null): RateDraft {
-  if (rate === null) return { count: '', seconds: '1', burst: '' };
+  if (rate === null) return { count: '', seconds: '', burst: '' };
   const { count, perMs, burst = count } = rate;
   return {
     count: `${count}`,

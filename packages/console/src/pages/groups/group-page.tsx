@@ -8,6 +8,7 @@ import { links } from '../../app/links.ts';
 import { queen } from '../../broker/client.ts';
 import { groupLabel } from '../../broker/group-names.ts';
 import { useGroups } from '../../broker/queries.ts';
+import { shownGroup } from '../../broker/targets.ts';
 import { formatCount, plural } from '../../text/format.ts';
 import { Action } from '../../ui/action.tsx';
 import { Card, Facts, Page, Stat, Stats } from '../../ui/page.tsx';
@@ -56,6 +57,7 @@ export function GroupPage({ group, queue }: GroupOnQueue): ReactNode {
         </>
       }
       actions={actions}
+      shows={shownGroup(queue, group)}
     >
       <Loaded query={rows}>
         {([loaded]) =>

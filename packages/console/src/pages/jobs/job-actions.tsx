@@ -17,7 +17,8 @@ const KINDS = [
     appliesTo: (state: JobState) => state === 'failed',
     effect:
       'A retried job goes to the end of its partition, and runs again. Of a pipeline, only the failed children do.',
-    obstacle: 'had no dead letter to replay, a failed dependency, or the key of an open job',
+    obstacle:
+      'had no dead letter to replay, a failed dependency, a child that cannot run again, or the key of an open job',
   },
   {
     method: 'cancel',
@@ -50,7 +51,13 @@ export function JobActions({ jobs, onDone }: Props): ReactNode {
     const label = `${kind.verb} ${onDone ? plural(own.length, 'job') : 'job'}`;
     return (
       own.length > 0 && (
-        <Action key={kind.method} label={label} needs="write" look="small">
+        <Action
+          key={kind.method}
+          label={label}
+          needs="write"
+          look="small"
+          on={{ Partitions: partitionsOf(own) }}
+        >
           <Question kind={kind} label={label} jobs={own} onDone={onDone} />
         </Action>
       )
@@ -82,8 +89,16 @@ function Question(props: Props & { readonly kind: Kind; readonly label: string }
 /** A job that has failed with others may have been opened by the retry of an earlier one. */
 async function retry(job: JobStatus, dependents: boolean): Promise<boolean> {
   const handle = bulkQueen.job(job.id);
+  if (job.failedWith === 'child' && hasOnlyLostChildren(await handle.status())) return false;
   if (await handle.retry({ dependents })) return true;
   return (job.failedWith ?? job.parent) !== undefined && (await handle.status()).state !== 'failed';
+}
+
+/** A parent whose children were cancelled or removed, and not failed, would fail again without running anything. */
+function hasOnlyLostChildren({ children }: JobStatus): boolean {
+  if (children === undefined) return false;
+  const { total, completed, failed, waiting, running } = children;
+  return failed === 0 && completed + waiting + running < total;
 }
 
 /** Retries go oldest first, which keeps their order. Cancels go newest first, so that no chosen job fails with its dependency. */
@@ -100,9 +115,17 @@ async function run(
   }
   const rest = `${plural(jobs.length - changed.length, 'job')} ${obstacle}.`;
   if (changed.length === 0) throw new Error(`Nothing was ${done.toLowerCase()}: ${rest}`);
-  return `${done} ${nameOf(changed)}.${changed.length < jobs.length ? ` ${rest}` : ''}`;
+  const isDoomed = method === 'retry' && changed.some(({ children }) => children?.cancelled);
+  const warning = isDoomed
+    ? ' A cancelled child does not run again, so its parent will fail again.'
+    : '';
+  return `${done} ${nameOf(changed)}.${changed.length < jobs.length ? ` ${rest}` : ''}${warning}`;
 }
 
 function nameOf(jobs: readonly JobStatus[]): string {
   return jobs.length === 1 ? `the job ${jobs[0]!.id}` : plural(jobs.length, 'job');
+}
+
+function partitionsOf(jobs: readonly JobStatus[]): string {
+  return [...new Set(jobs.flatMap(({ partition }) => partition ?? []))].join(', ');
 }

@@ -7,6 +7,7 @@ import type { ReactNode } from 'react';
 import { useAccess } from '../../app/access.ts';
 import { links } from '../../app/links.ts';
 import { withVisibleControls } from '../../text/format.ts';
+import { useShown } from '../../ui/shown.tsx';
 import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Count, NameLink, None, RelativeTime } from '../../ui/values.tsx';
@@ -20,6 +21,7 @@ export function JobTable(props: {
   readonly nowMs: number;
 }): ReactNode {
   const canWrite = useAccess().can('write');
+  const { isStale } = useShown();
   const [ids, setIds] = useState<readonly string[]>([]);
   const [held, setHeld] = useState(props.rows);
   const gone =
@@ -47,6 +49,7 @@ export function JobTable(props: {
         <input
           type="checkbox"
           aria-label={`Select ${id}`}
+          disabled={isStale}
           checked={ids.includes(id)}
           onChange={({ target }) => (target.checked ? select([...ids, id]) : deselect(id))}
         />
@@ -62,6 +65,7 @@ export function JobTable(props: {
           <label>
             <input
               type="checkbox"
+              disabled={isStale}
               checked={ids.length > 0}
               ref={(box) => {
                 if (box) box.indeterminate = ids.length > 0 && ids.length < rows.length;

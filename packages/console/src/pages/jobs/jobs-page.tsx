@@ -23,26 +23,32 @@ const CODE = `const job = await queen.queue('reports').submit({ month: 5 });`;
 /** These have a count only while there are such jobs. */
 const RARE_STATES = new Set(['purged', 'expired', 'erased', 'removed']);
 
+/** A prefix is found by reading every job. */
+const SCANNING = { refetchInterval: 15_000 };
+
 /** The page. */
 export function JobsPage(): ReactNode {
   const { params } = useAddress();
   const { id, job, after, queue } = params;
   const state = JOB_STATES.find((it) => it === params['state']);
-  const filter = { queue, state, partition: params['partition'] };
+  const { partition, prefix } = params;
+  const filter = { queue, state, partition, partitionPrefix: prefix };
   const queryKey = ['jobs', id, after, filter];
   const list = useQuery({
     queryKey,
     queryFn: () =>
       id ? pageOf(id.trim()) : queen.listJobs({ ...filter, after, limit: PAGE_SIZE }),
     placeholderData: keepPreviousData,
+    ...(prefix && SCANNING),
   });
   return (
-    <Page title="Jobs" actions={<RemoveJobs queue={queue} state={state} />}>
+    <Page title="Jobs" actions={!id && <RemoveJobs {...filter} />}>
       <Counts {...filter} />
       <Card>
         <div className="card-body row job-filters">
           <QueueFilter queue={queue} />
           <Search label="Partition" param="partition" />
+          <Search label="Partition starts with" param="prefix" />
           <Search label="Job id" param="id" />
         </div>
         <Loaded query={list}>
@@ -50,7 +56,7 @@ export function JobsPage(): ReactNode {
             <>
               {rows.length > 0 ? (
                 <JobTable key={JSON.stringify(queryKey)} rows={rows} nowMs={list.dataUpdatedAt} />
-              ) : id || after || queue || state || filter.partition ? (
+              ) : id || after || queue || state || partition || prefix ? (
                 <Empty title="No job matches">A job is listed until its record expires.</Empty>
               ) : (
                 <Empty title="There are no jobs" code={CODE} />
@@ -75,42 +81,37 @@ function QueueFilter({ queue }: Pick<JobListOptions, 'queue'>): ReactNode {
   return <Search label="Queue" param="queue" suggestions={data?.queues.map(({ name }) => name)} />;
 }
 
-function Counts({ queue, partition, state: current }: JobListOptions): ReactNode {
+function Counts({ state: current, ...filter }: JobListOptions): ReactNode {
   const { data: counts } = useQuery({
-    queryKey: ['job-counts', queue],
-    queryFn: () => queen.countJobs({ queue, withLeaseExpired: true }),
-    placeholderData: keepPreviousData,
+    queryKey: ['job-counts', filter],
+    queryFn: () => queen.countJobs({ ...filter, withLeaseExpired: true }),
+    ...(filter.partitionPrefix && SCANNING),
   });
   const states = JOB_STATES.filter((it) => !RARE_STATES.has(it) || it === current || counts?.[it]);
   const total = counts && JOB_STATES.reduce((sum, state) => sum + counts[state], 0);
   return (
-    <>
-      <nav className="job-counts" aria-label="States">
-        {[undefined, ...states].map((state) => {
-          const count = state ? counts?.[state] : total;
-          return (
-            <a
-              key={state ?? 'all'}
-              className="card"
-              href={hrefWith({ state, id: undefined, after: undefined })}
-              aria-current={state === current || undefined}
-            >
-              {state ?? 'all'}
-              {state === 'running' && counts?.leaseExpired
-                ? ` (${formatCompact(counts.leaseExpired)} expired)`
-                : ''}
-              <strong>
-                <span className={state && count ? `toned ${TONES[state]}` : undefined}>
-                  {count === undefined
-                    ? '–'
-                    : (count < 100_000 ? formatCount : formatCompact)(count)}
-                </span>
-              </strong>
-            </a>
-          );
-        })}
-      </nav>
-      {partition && <small>The counts are those of all partitions.</small>}
-    </>
+    <nav className="job-counts" aria-label="States">
+      {[undefined, ...states].map((state) => {
+        const count = state ? counts?.[state] : total;
+        return (
+          <a
+            key={state ?? 'all'}
+            className="card"
+            href={hrefWith({ state, id: undefined, after: undefined })}
+            aria-current={state === current || undefined}
+          >
+            {state ?? 'all'}
+            {state === 'running' && counts?.leaseExpired
+              ? ` (${formatCompact(counts.leaseExpired)} expired)`
+              : ''}
+            <strong>
+              <span className={state && count ? `toned ${TONES[state]}` : undefined}>
+                {count === undefined ? '–' : (count < 100_000 ? formatCount : formatCompact)(count)}
+              </span>
+            </strong>
+          </a>
+        );
+      })}
+    </nav>
   );
 }

@@ -1,6 +1,6 @@
-// A pipeline as a tree: each job with its steps, and each step with its children. What has failed comes first.
+// A pipeline as a tree: each job with its steps, and each step with its children. In a step, what has failed or is open comes first.
 
-import type { JobStatus } from '@queen-ts/client';
+import type { JobPage, JobState, JobStatus } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -12,6 +12,7 @@ import { JobLink, State, Summary } from './job-values.tsx';
 
 const CHILDREN_SHOWN = 10;
 const CHILDREN_MAX = 1000;
+const SHOWN_FIRST = ['failed', 'cancelled', 'running', 'waiting'] as const;
 
 /** The whole pipeline that a job belongs to, opened down to that job and to the first failure. */
 export function PipelineTree({ job }: { readonly job: JobStatus }): ReactNode {
@@ -79,12 +80,15 @@ function Steps({ job, path }: Props): ReactNode {
   const [limit, setLimit] = useState(CHILDREN_SHOWN);
   const query = useQuery({
     queryKey: ['job-children', job.id, limit],
-    queryFn: () =>
-      Promise.all(
-        (['failed', undefined] as const).map((state) =>
-          queen.listJobs({ parent: job.id, state, limit }),
-        ),
-      ),
+    async queryFn() {
+      const list = (state?: JobState): Promise<JobPage> =>
+        queen.listJobs({ parent: job.id, state, limit });
+      const newest = await list();
+      // The newest children may hide those that need attention.
+      const hidden = newest.nextAfter === null ? [] : await Promise.all(SHOWN_FIRST.map(list));
+      const first = SHOWN_FIRST.map((it) => newest.rows.filter(({ state }) => state === it));
+      return [...hidden, ...first.map((rows) => ({ rows, nextAfter: null })), newest];
+    },
     placeholderData: keepPreviousData,
   });
   return (
@@ -97,13 +101,11 @@ function Steps({ job, path }: Props): ReactNode {
         const children = [...new Map(found.map((it) => [it.id, it])).values()];
         const firstFailed = children.find(({ state }) => state === 'failed');
         const steps = [...new Set(children.map(({ parentStep }) => parentStep ?? 0))];
-        const rank = (step: number): number =>
-          children.some((it) => it.parentStep === step && it.state === 'failed') ? 0 : 1;
         const hasMore = pages.some(({ nextAfter }) => nextAfter !== null);
         return (
           <ul>
             {steps
-              .toSorted((a, b) => rank(a) - rank(b) || b - a)
+              .toSorted((a, b) => a - b)
               .map((step) => (
                 <li key={step}>
                   <strong>Step {step}</strong> {step + 1 === job.step && <Counts job={job} />}

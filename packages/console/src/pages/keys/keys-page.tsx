@@ -9,7 +9,7 @@ import { Card, Page } from '../../ui/page.tsx';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
-import { None, RelativeTime, Text } from '../../ui/values.tsx';
+import { Id, None, RelativeTime, Text } from '../../ui/values.tsx';
 
 const CODE = `const { secret } = await queen.keys.create({
   name: 'shop',
@@ -24,6 +24,8 @@ type Block = Awaited<ReturnType<Queen['keys']['blocks']>>[number] & { readonly n
 
 const KEY_COLUMNS: readonly Column<Key>[] = [
   { header: 'Key', kind: 'name', cell: ({ name }) => <Text>{name}</Text> },
+  { header: 'Id', kind: 'name', cell: ({ id }) => <Id>{id}</Id> },
+  { header: 'Tenant', kind: 'name', cell: (key) => <Id>{key.cluster_id}</Id> },
   { header: 'Grants', kind: 'name', cell: ({ grants }) => <Text>{JSON.stringify(grants)}</Text> },
   { header: 'Blocked', kind: 'number', isOptional: true, cell: ({ blocked }) => blocked },
   {
@@ -35,8 +37,8 @@ const KEY_COLUMNS: readonly Column<Key>[] = [
   {
     header: 'Actions',
     kind: 'actions',
-    cell: ({ id, name }) => (
-      <Action label="Revoke" needs="adminCluster" look="small">
+    cell: ({ id, name, cluster_id: tenant }) => (
+      <Action label="Revoke" needs="adminCluster" look="small" on={{ Id: id, Tenant: tenant }}>
         <Confirm
           title="Revoke key"
           verb="Revoke"
@@ -55,6 +57,7 @@ const KEY_COLUMNS: readonly Column<Key>[] = [
 const BLOCK_COLUMNS: readonly Column<Block>[] = [
   { header: 'Subject', kind: 'name', cell: ({ sub }) => <Text>{sub}</Text> },
   { header: 'Key', kind: 'name', cell: ({ name }) => <Text>{name}</Text> },
+  { header: 'Id', kind: 'name', cell: ({ key }) => <Id>{key}</Id> },
   {
     header: 'Reason',
     kind: 'name',
@@ -70,8 +73,8 @@ const BLOCK_COLUMNS: readonly Column<Block>[] = [
   {
     header: 'Actions',
     kind: 'actions',
-    cell: ({ key, sub }) => (
-      <Action label="Unblock" needs="adminCluster" look="small">
+    cell: ({ key, sub, name }) => (
+      <Action label="Unblock" needs="adminCluster" look="small" on={{ Key: name, Id: key }}>
         <Confirm
           title="Unblock subject"
           verb="Unblock"

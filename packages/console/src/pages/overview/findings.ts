@@ -27,6 +27,7 @@ import type { OldestWait } from './oldest-wait.ts';
 /** A younger backlog is an ordinary burst. */
 const LAG_SECONDS_MIN = 10;
 const FINDINGS_PER_KIND_MAX = 5;
+const EXAMINED_GROUPS_MAX = 20;
 /** The limits are those of the group or of its pool. */
 const LIMIT_TITLES: Partial<Record<WaitReason, string>> = {
   rate_limit: 'At its rate limit',
@@ -45,7 +46,7 @@ export interface Evidence {
   readonly largest: readonly QueueRow[];
   readonly flowControls?: readonly FlowControl[];
   readonly pausedPartitions?: FlowControlList['partitions'];
-  /** For the groups that {@link farBehindGroups} returns. */
+  /** For the groups that {@link laggingGroups} returns. */
   readonly oldestWaits?: readonly OldestWait[];
   readonly kafkaGroups?: readonly KafkaGroupRow[];
   readonly stateBudget?: StateBudget | undefined;
@@ -59,6 +60,7 @@ export function findingsOf(evidence: Evidence): Finding[] {
     stateBudgetFilling,
     keptForever,
     pausedByFailure,
+    blocked,
     paused,
     withoutConsumer,
     withoutKafkaConsumer,
@@ -177,11 +179,26 @@ function withoutKafkaConsumer({ kafkaGroups = [] }: Evidence): Finding[] {
     }));
 }
 
-/** The groups that have a consumer and an old backlog, as many as can be shown by name. */
-export function farBehindGroups(consumers: ConsumerList | undefined): GroupBacklog[] {
+/** The groups whose backlog is no ordinary burst, those with a consumer first. */
+export function laggingGroups(consumers: ConsumerList | undefined): GroupBacklog[] {
   return (consumers?.groups ?? [])
-    .filter((it) => isFarBehind(it))
-    .slice(0, FINDINGS_PER_KIND_MAX + 1);
+    .filter((it): it is GroupBacklog => it.group !== null && it.lagSeconds >= LAG_SECONDS_MIN)
+    .toSorted((a, b) => Number(a.noConsumer) - Number(b.noConsumer))
+    .slice(0, EXAMINED_GROUPS_MAX);
+}
+
+function blocked({ oldestWaits = [] }: Evidence): Finding[] {
+  return oldestWaits.flatMap(({ queue, group, blocked: it }) =>
+    it === undefined || it.lagSeconds < LAG_SECONDS_MIN
+      ? []
+      : {
+          tone: 'warning',
+          title: 'Blocked by a failure',
+          subject: `${it.partition} of ${queue}`,
+          href: links.partition(queue, it.partition, { group }),
+          detail: `For ${groupLabel(group)}, a message waits for its retry. ${describeBacklog(it.pending, it.lagSeconds)}`,
+        },
+  );
 }
 
 function isFarBehind(row: ConsumerList['groups'][number]): row is GroupBacklog {

@@ -1,6 +1,6 @@
 // Asks why a group's backlog is not delivered.
 
-import type { Queen, WaitReason } from '@queen-ts/client';
+import type { GroupPartition, Queen, WaitReason } from '@queen-ts/client';
 
 /** Usually enough to find one that no worker holds. */
 const EXAMINED_PARTITIONS = 100;
@@ -10,6 +10,8 @@ export interface OldestWait {
   readonly queue: string;
   readonly group: string;
   readonly reason: WaitReason | null;
+  /** The oldest partition in which a failed message waits for its retry. */
+  readonly blocked?: GroupPartition | undefined;
 }
 
 /** Takes two requests, because only the explanation of one partition includes the limits of a pool. */
@@ -24,5 +26,5 @@ export async function readOldestWait(
   });
   const oldest = partitions.find(({ reason }) => reason !== 'leased');
   const reason = oldest ? (await admin.explain(queue, group, oldest.partition)).reason : null;
-  return { queue, group, reason };
+  return { queue, group, reason, blocked: partitions.find((it) => it.reason === 'backoff') };
 }

@@ -20,12 +20,12 @@ import { useFlowControlList } from '../flow-control/pauses.tsx';
 import { HistoryCharts } from '../history-charts.tsx';
 import { PushAction } from '../queues/push-action.tsx';
 import { NoQueues } from '../queues/queues-page.tsx';
-import { farBehindGroups, findingsOf } from './findings.ts';
+import { findingsOf, laggingGroups } from './findings.ts';
 import { readOldestWait } from './oldest-wait.ts';
 
 const BUSIEST_SHOWN = 8;
 const EXAMINED_QUEUES = 20;
-const OLDEST_WAIT_MS = 30_000;
+const OLDEST_WAIT_MS = 10_000;
 
 type Rate = QueueRates['queues'][number];
 
@@ -160,7 +160,7 @@ function Attention(): ReactNode {
     enabled: grants === null,
   });
   const oldest = useQueries({
-    queries: farBehindGroups(consumers.data).map(({ queue, group }) => ({
+    queries: laggingGroups(consumers.data).map(({ queue, group }) => ({
       queryKey: ['oldestWait', queue, group],
       queryFn: () => readOldestWait(queen.admin, queue, group),
       refetchInterval: OLDEST_WAIT_MS,
@@ -179,7 +179,7 @@ function Attention(): ReactNode {
     mostDeadLetters: mostDeadLetters.data?.queues ?? [],
     largest: largest.data?.queues ?? [],
   });
-  if (findings.length === 0 && isComplete)
+  if (findings.length === 0 && isComplete && !oldest.some(({ isLoading }) => isLoading))
     return <Notice tone="good">Nothing needs attention.</Notice>;
   return (
     <Card title="Needs attention">

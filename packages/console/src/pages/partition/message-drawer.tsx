@@ -25,13 +25,13 @@ export function MessageDrawer({
   readonly place: Explanation;
   readonly offset: number;
 }): ReactNode {
-  const { queue, partition, partitionId, logStart, tail } = place;
+  const { queue, partition, group, partitionId, logStart, tail } = place;
   const isRetained = offset >= logStart && offset < tail;
   const records = useQuery({
     ...ONCE,
     queryKey: ['record', partitionId, offset, isRetained],
     queryFn: () =>
-      isRetained ? readRecords({ queue, partition, first: offset, last: offset }) : [],
+      isRetained ? readRecords({ queue, partition, group, first: offset, last: offset }) : [],
   });
   const transactionId = records.data?.[0]?.transactionId;
   const detail = useQuery({

@@ -1,7 +1,7 @@
 // The messages of a partition, newest first. Without the parameter `to`, the list follows the tail.
 
 import type { Explanation } from '@queen-ts/client';
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useRef } from 'react';
 import type { ReactNode } from 'react';
@@ -14,6 +14,7 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { Steps, Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Badge, Time } from '../../ui/values.tsx';
+import { Passed } from '../passed.tsx';
 import { MessageDrawer } from './message-drawer.tsx';
 import { readRecords } from './records.ts';
 import type { MessageRecord, RecordRange } from './records.ts';
@@ -22,13 +23,13 @@ const SHOWN = 25;
 
 /** A card with the messages, marked by their state for the explained group. */
 export function Messages({ explanation }: { readonly explanation: Explanation }): ReactNode {
-  const { queue, partition, partitionId, logStart, pending } = explanation;
+  const { queue, partition, group, partitionId, logStart, pending } = explanation;
   const newest = explanation.tail - 1;
   const { params } = useAddress();
   const [to, opened] = [wholeNumber(params['to']), wholeNumber(params['message'])];
   const last = Math.min(Math.max(to ?? newest, logStart), newest);
   const first = Math.max(last - SHOWN + 1, logStart);
-  const records = useRecords(partitionId, { queue, partition, first, last });
+  const records = useRecords(partitionId, { queue, partition, group, first, last });
   const next = Math.max(positionOf(explanation), logStart);
   const tools = (
     <>
@@ -95,7 +96,7 @@ function useRecords(partitionId: string, range: RecordRange): UseQueryResult<Mes
       known.current = { partitionId, records };
       return records;
     },
-    placeholderData: keepPreviousData,
+    placeholderData: (rows, query) => (query?.queryKey[1] === partitionId ? rows : undefined),
     structuralSharing: false,
     gcTime: 0,
   });
@@ -130,7 +131,7 @@ function stateOf(offset: number, explanation: Explanation): ReactNode {
     if (failures.skippedOffsets?.includes(offset)) return <Badge tone="warning">Skipped</Badge>;
   }
   if (offset < positionOf(explanation)) {
-    return <span className="muted">{cursor === null ? 'Skipped' : 'Done'}</span>;
+    return cursor === null ? <span className="muted">Skipped</span> : <Passed />;
   }
   if (lease !== null && !lease.expired && offset >= lease.fromOffset && offset <= lease.toOffset) {
     return <Badge tone="info">Leased</Badge>;

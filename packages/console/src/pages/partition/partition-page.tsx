@@ -1,7 +1,8 @@
 // One partition: why a group is or is not moving in it, and its messages.
 
 import type { Explanation } from '@queen-ts/client';
-import { useQueries } from '@tanstack/react-query';
+import type { GroupRow } from '@queen-ts/client/internal';
+import { skipToken, useQuery } from '@tanstack/react-query';
 import { useEffect } from 'react';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
@@ -9,6 +10,7 @@ import { replaceParams, useAddress } from '../../app/location.ts';
 import { orMissing, queen } from '../../broker/client.ts';
 import { groupLabel, QUEUE_MODE } from '../../broker/group-names.ts';
 import { useGroups } from '../../broker/queries.ts';
+import { shownGroup } from '../../broker/targets.ts';
 import {
   formatCount,
   formatDuration,
@@ -19,6 +21,7 @@ import {
 import { Action } from '../../ui/action.tsx';
 import { Code } from '../../ui/code.tsx';
 import { Card, Facts, Page } from '../../ui/page.tsx';
+import { Showing } from '../../ui/shown.tsx';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { Count, Lag, NameLink, RelativeTime, Text } from '../../ui/values.tsx';
 import { PartitionPauseAction } from '../flow-control/pauses.tsx';
@@ -30,8 +33,6 @@ import { RepairActions } from './repair-actions.tsx';
 import { describeReason } from './wait-reasons.tsx';
 
 const EXPLAIN_MS = 1000;
-/** Without a group in the address, the page shows the one of these that lags most here. */
-const COMPARED_GROUPS_MAX = 8;
 
 interface Place {
   readonly queue: string;
@@ -49,6 +50,7 @@ export function PartitionPage({ queue, partition }: Place): ReactNode {
     <Page
       title={partition}
       crumbs={crumbs}
+      shows={{ names: { Queue: queue, Partition: partition } }}
       actions={
         <>
           <Action label="Erase" needs="admin" look="danger">
@@ -59,55 +61,90 @@ export function PartitionPage({ queue, partition }: Place): ReactNode {
       }
     >
       <Loaded query={useGroups(queue)}>
-        {(groups) => (
-          <Partition queue={queue} partition={partition} groups={groups.map(({ name }) => name)} />
-        )}
+        {(groups) => <Partition queue={queue} partition={partition} rows={groups} />}
       </Loaded>
     </Page>
   );
 }
 
-function Partition({ queue, partition, groups }: Place & { groups: readonly string[] }): ReactNode {
-  const chosen = useAddress().params['group'];
-  const compared = chosen
-    ? [chosen]
-    : groups.length > 0
-      ? groups.slice(0, COMPARED_GROUPS_MAX)
-      : [QUEUE_MODE];
-  const explanations = useQueries({
-    queries: compared.map((group) => ({
-      queryKey: ['explain', queue, partition, group],
-      queryFn: () => orMissing(queen.admin.explain(queue, group, partition)),
-      refetchInterval: EXPLAIN_MS,
-    })),
+/** The group that lags most in a partition. */
+async function furthestBehind({ queue, partition }: Place, groups: string[]): Promise<string> {
+  if (groups.length <= 1) return groups[0] ?? QUEUE_MODE;
+  const all = await Promise.all(
+    groups.map((it) => orMissing(queen.admin.explain(queue, it, partition))),
+  );
+  const lags = all.map((it) => it?.pending ?? -1);
+  return groups[lags.indexOf(Math.max(...lags))]!;
+}
+
+function Partition({ queue, partition, rows }: Place & { rows: readonly GroupRow[] }): ReactNode {
+  const { group: chosen, message } = useAddress().params;
+  const groups = rows.map(({ name }) => name);
+  // Without a group, an offset in the address is the queue's. A filtered group has its own offsets.
+  const compared = rows.flatMap(({ name, filtered }) => (filtered && message ? [] : name));
+  const worst = useQuery({
+    queryKey: ['furthest-behind', queue, partition, compared],
+    queryFn: chosen ? skipToken : () => furthestBehind({ queue, partition }, compared),
+    refetchInterval: ({ state }) => state.data === undefined && EXPLAIN_MS,
+    gcTime: 0,
   });
-  const shown = explanations.toSorted(
-    (a, b) => (b.data?.pending ?? -1) - (a.data?.pending ?? -1),
-  )[0]!;
+  const group = chosen ?? worst.data;
+  const shown = useQuery({
+    queryKey: ['explain', queue, partition, group],
+    queryFn: group ? () => orMissing(queen.admin.explain(queue, group, partition)) : skipToken,
+    refetchInterval: EXPLAIN_MS,
+  });
   // The address gets the group once it is known, so that the page does not switch by itself.
-  const worst = explanations.every(({ isSuccess }) => isSuccess) ? shown.data?.group : undefined;
-  const toPin = !chosen && groups.length > 1 ? worst : undefined;
+  const toPin = !chosen && groups.length > 0 ? group : undefined;
   useEffect(() => {
     if (toPin !== undefined) replaceParams({ group: toPin });
   }, [toPin]);
+  if (group === undefined) return <Loaded query={worst}>{() => null}</Loaded>;
+  const filter = rows.find(({ name }) => name === group)?.where;
   const code = `await queen.queue(${literal(queue)}).send({}, { partition: ${literal(partition)} });`;
   return (
     <Loaded query={shown}>
       {(explanation) =>
         explanation === null ? (
-          <Card>
-            <Empty title="This partition does not exist" code={code}>
-              Its first push creates it.
-            </Empty>
+          <Card tools={filter !== undefined && <GroupChoice group={group} groups={groups} />}>
+            {filter === undefined ? (
+              <Empty title="This partition does not exist" code={code}>
+                Its first push creates it.
+              </Empty>
+            ) : (
+              <Empty title="No message of this partition matches the group's filter" />
+            )}
           </Card>
         ) : (
-          <>
+          <Showing {...(groups.includes(group) && shownGroup(queue, group))}>
             <Delivery explanation={explanation} groups={groups} />
+            {filter !== undefined && (
+              <Notice tone="info" title="This group is filtered">
+                It gets the messages below, which have offsets of their own: <Text>{filter}</Text>
+              </Notice>
+            )}
             <Messages explanation={explanation} />
-          </>
+          </Showing>
         )
       }
     </Loaded>
+  );
+}
+
+function GroupChoice({ group, groups }: { group: string; groups: readonly string[] }): ReactNode {
+  return (
+    <select
+      className="input inline"
+      aria-label="Consumer group"
+      value={group}
+      onChange={(event) => replaceParams({ group: event.target.value })}
+    >
+      {[...new Set([...groups, group])].map((name) => (
+        <option key={name} value={name}>
+          {withVisibleControls(groupLabel(name))}
+        </option>
+      ))}
+    </select>
   );
 }
 
@@ -123,18 +160,7 @@ function Delivery({
   const [title, tone] = describeReason(reason);
   const tools = groups.length > 0 && (
     <>
-      <select
-        className="input inline"
-        aria-label="Consumer group"
-        value={group}
-        onChange={(event) => replaceParams({ group: event.target.value })}
-      >
-        {[...new Set([...groups, group])].map((name) => (
-          <option key={name} value={name}>
-            {withVisibleControls(groupLabel(name))}
-          </option>
-        ))}
-      </select>
+      <GroupChoice group={group} groups={groups} />
       <PartitionPauseAction explanation={explanation} />
       <Action label="Seek" needs="write">
         <SeekDialog group={group} queue={queue} partition={partition} pending={pending} />

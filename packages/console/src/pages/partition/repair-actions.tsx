@@ -1,12 +1,15 @@
 // The buttons beside a partition's diagnosis, which act on the message at the group's head.
 
 import type { Explanation, RepairOptions } from '@queen-ts/client';
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { queen } from '../../broker/client.ts';
 import { groupLabel } from '../../broker/group-names.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
+import { JsonPreview } from '../../ui/code.tsx';
 import { Field } from '../../ui/fields.tsx';
+import { readRecords } from './records.ts';
 
 const ACTIONS = {
   retry: { label: 'Retry now', effect: 'is delivered again without waiting.', done: 'Retrying' },
@@ -49,6 +52,11 @@ function RepairDialog({ explanation, action }: Props & Pick<RepairOptions, 'acti
   const { queue, group, partition, headOffset: offset, inFlight } = explanation;
   const { label, effect, done } = ACTIONS[action];
   const [reason, setReason] = useState('');
+  const head = useQuery({
+    queryKey: ['head', explanation.partitionId, offset],
+    queryFn: () => readRecords({ queue, partition, group, first: offset!, last: offset! }),
+    refetchInterval: false,
+  }).data?.[0];
   const run = async (): Promise<string> => {
     await queen.admin.repair(queue, group, partition, { action, offset, reason });
     return `${done} offset ${offset}.`;
@@ -60,6 +68,7 @@ function RepairDialog({ explanation, action }: Props & Pick<RepairOptions, 'acti
         <Subject>{partition}</Subject> {effect}
         {inFlight > 0 && ' A worker that holds it loses it, but may still be working on it.'}
       </p>
+      {head && <JsonPreview value={head.payload} />}
       {action === 'dlq' && (
         <Field
           label="Reason"

@@ -1,20 +1,22 @@
 // The pools, and one pool with its busiest keys.
 
-import type { Pool, PoolKey } from '@queen-ts/client';
+import type { FlowControl, Pool, PoolKey } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { useAccess } from '../../app/access.ts';
 import { links } from '../../app/links.ts';
-import { useAddress } from '../../app/location.ts';
+import { hrefWith, useAddress } from '../../app/location.ts';
 import { queen } from '../../broker/client.ts';
+import { groupLabel, QUEUE_MODE } from '../../broker/group-names.ts';
 import { formatCount, formatDuration, plural } from '../../text/format.ts';
 import { Search } from '../../ui/fields.tsx';
-import { Card, Facts, Page, Stat, Stats } from '../../ui/page.tsx';
+import { Card, Facts, Page, Stat, Stats, Switcher } from '../../ui/page.tsx';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { CursorPager, PAGE_SIZE, Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Badge, Count, Id, NameLink, None, RelativeTime, Text } from '../../ui/values.tsx';
 import { rateText } from '../flow-control/limits.tsx';
+import { useFlowControlList } from '../flow-control/pauses.tsx';
 import { KeyActions } from './key-actions.tsx';
 
 const CODE = `await queen.admin.setPool('llm', { key: '{key}/*', groups: [{ queue: 'pages', group: 'workers' }] });`;
@@ -59,11 +61,10 @@ const KEY_COLUMNS: readonly Column<PoolKey>[] = [
   { header: 'Slots', kind: 'number', cell: (row) => slotsText(row.slots, row.concurrency) },
   { header: 'Ready', kind: 'number', cell: ({ ready }) => <Count value={ready} /> },
   {
-    header: 'Wait',
+    header: 'Without a delivery for',
     kind: 'number',
     cell: (row) => (row.ready > 0 ? formatDuration(row.waitMs / 1000) : <None />),
   },
-  { header: 'Held back by', cell: (row) => <HeldBy use={row} /> },
   {
     header: 'Rate',
     isOptional: true,
@@ -130,7 +131,11 @@ export function PoolsPage(): ReactNode {
 export function PoolPage({ name }: { readonly name: string }): ReactNode {
   const pool = useQuery({ queryKey: ['pool', name], queryFn: () => queen.admin.getPool(name) });
   return (
-    <Page title={name} crumbs={[{ label: 'Pools', href: links.pools() }]}>
+    <Page
+      title={name}
+      shows={{ names: { Pool: name } }}
+      crumbs={[{ label: 'Pools', href: links.pools() }]}
+    >
       <Loaded query={pool}>
         {(it) => (
           <>
@@ -164,14 +169,14 @@ export function PoolPage({ name }: { readonly name: string }): ReactNode {
 }
 
 function Keys({ pool }: { readonly pool: Pool }): ReactNode {
-  const { key: wanted } = useAddress().params;
+  const { key: wanted, paused, after } = useAddress().params;
+  const groupHolds = groupHoldsOf(pool, useFlowControlList()?.items ?? []);
   const list = useQuery({
-    queryKey: ['pool-keys', pool.name, wanted],
+    queryKey: ['pool-keys', pool.name, wanted, paused, after],
     queryFn: async () => {
-      const busiest = await queen.admin.listPoolKeys(pool.name, { limit: PAGE_SIZE });
-      return wanted
-        ? { ...busiest, keys: [await queen.admin.getPoolKey(pool.name, wanted)] }
-        : busiest;
+      const filter = paused && !wanted ? { paused: true, after } : {};
+      const page = await queen.admin.listPoolKeys(pool.name, { ...filter, limit: PAGE_SIZE });
+      return wanted ? { ...page, keys: [await queen.admin.getPoolKey(pool.name, wanted)] } : page;
     },
     placeholderData: keepPreviousData,
   });
@@ -180,7 +185,11 @@ function Keys({ pool }: { readonly pool: Pool }): ReactNode {
     kind: 'actions',
     cell: (use) => <KeyActions pool={pool} use={use} />,
   };
-  const columns = [...KEY_COLUMNS, useAccess().can('write') && actions];
+  const heldBy: Column<PoolKey> = {
+    header: 'Held back by',
+    cell: (use) => <HeldBy use={use} groupHolds={groupHolds} />,
+  };
+  const columns = [...KEY_COLUMNS, heldBy, useAccess().can('write') && actions];
   return (
     <>
       {list.data && (
@@ -194,24 +203,74 @@ function Keys({ pool }: { readonly pool: Pool }): ReactNode {
           The leader is still finding the ready partitions.
         </Notice>
       )}
-      <Card title="Busiest keys" tools={<Search label="Exact key" param="key" />}>
+      <Card title="Keys" tools={<KeyFilters pool={pool} />}>
         <Loaded query={list}>
-          {({ keys }) =>
-            keys.length > 0 ? (
-              <Table label="Keys" columns={columns} rows={keys} rowKey={({ key }) => key} />
-            ) : (
-              <Empty title="No key is active" />
-            )
-          }
+          {({ keys, next = null }) => (
+            <>
+              {wanted && keys.some(isUnused) && (
+                <Notice tone="warning" title="Nothing uses this key">
+                  It has no ready partition, slot, pause or limit of its own. Check its spelling
+                  before you change it.
+                </Notice>
+              )}
+              {keys.length > 0 ? (
+                <Table label="Keys" columns={columns} rows={keys} rowKey={({ key }) => key} />
+              ) : (
+                <Empty title={paused ? 'No key is paused' : 'No key is active'} />
+              )}
+              <CursorPager summary={plural(keys.length, 'key')} next={next} />
+            </>
+          )}
         </Loaded>
       </Card>
     </>
   );
 }
 
-function HeldBy({ use: { heldBy, pause } }: { readonly use: PoolKey }): ReactNode {
-  if (pause === null)
-    return heldBy === null ? <None /> : <Badge tone="info">{HELD_BY[heldBy]}</Badge>;
+function KeyFilters({ pool }: { readonly pool: Pool }): ReactNode {
+  const { paused } = useAddress().params;
+  const choices = [
+    { label: 'Busiest', href: links.pool(pool.name) },
+    { label: 'Paused', href: hrefWith({ paused: 'true', key: undefined, after: undefined }) },
+  ];
+  return (
+    <>
+      <Switcher
+        look="segments"
+        label="Which keys"
+        current={paused ? 'Paused' : 'Busiest'}
+        choices={choices}
+      />
+      <Search label="Exact key" param="key" />
+    </>
+  );
+}
+
+function isUnused({ slots, ready, pause, hasOverride }: PoolKey): boolean {
+  return slots + ready === 0 && pause === null && !hasOverride;
+}
+
+/** The pauses and limits that the groups of a pool have outside of it. */
+function groupHoldsOf({ groups }: Pool, controls: readonly FlowControl[]): string[] {
+  return controls.flatMap(({ queue, group, pause, rate, partitionRate, maxInFlight, inFlight }) => {
+    const isInPool = groups.some(
+      (it) => it.queue === queue && (group === null || group === (it.group ?? QUEUE_MODE)),
+    );
+    const name = group === null ? queue : `${groupLabel(group)} on ${queue}`;
+    if (!isInPool) return [];
+    if (pause) return `the pause of ${name}`;
+    if (inFlight >= (maxInFlight ?? Infinity)) return `the in-flight limit of ${name}`;
+    return (rate ?? partitionRate) ? `the rate of ${name}` : [];
+  });
+}
+
+function HeldBy(props: { readonly use: PoolKey; readonly groupHolds: string[] }): ReactNode {
+  const { heldBy, pause } = props.use;
+  if (pause === null && heldBy !== null) return <Badge tone="info">{HELD_BY[heldBy]}</Badge>;
+  // The broker does not say in which of the groups a key waits.
+  if (pause === null && props.groupHolds.length > 0)
+    return <Text>{`Subject to ${props.groupHolds.join(', ')}`}</Text>;
+  if (pause === null) return <None />;
   return (
     <>
       <Badge tone="warning">Paused</Badge>{' '}

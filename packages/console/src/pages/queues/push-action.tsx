@@ -24,8 +24,8 @@ type Draft = Readonly<
 
 interface Target {
   /** Without one, the dialog asks for it. */
-  readonly queue?: string;
-  readonly partition?: string;
+  readonly queue?: string | undefined;
+  readonly partition?: string | undefined;
   readonly isEphemeral?: boolean;
 }
 
@@ -48,9 +48,14 @@ function PushDialog(target: Target): ReactNode {
   const [kind, setKind] = useState<keyof typeof KINDS>('message');
   const mayRequest = useAccess().can('write') && !target.isEphemeral;
   const draft = { queue, partition, transactionId, headers, payload, delay };
-  const run = (): Promise<string> => submit(draft, target.isEphemeral ? 'ephemeral' : kind);
+  const run = (): Promise<string> =>
+    submit(trimmed(draft, target), target.isEphemeral ? 'ephemeral' : kind);
   return (
-    <Confirm title="Push a message" verb="Push" run={run}>
+    <Confirm
+      title={target.isEphemeral ? 'Push an ephemeral message' : 'Push a message'}
+      verb="Push"
+      run={run}
+    >
       {target.queue === undefined ? (
         <Field
           label="Queue"
@@ -99,6 +104,17 @@ function PushDialog(target: Target): ReactNode {
       )}
     </Confirm>
   );
+}
+
+/** Names that were typed lose their outer spaces. Those of the page stay as they are. */
+function trimmed(draft: Draft, target: Target): Draft {
+  const { queue, partition, transactionId } = draft;
+  return {
+    ...draft,
+    queue: target.queue ?? queue.trim(),
+    partition: partition === target.partition ? partition : partition.trim(),
+    transactionId: transactionId.trim(),
+  };
 }
 
 /** Resolves with a sentence that says what happened. */

@@ -5,7 +5,8 @@ import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
 import { navigate, useAddress } from '../../app/location.ts';
-import { orMissing, queen, shaped } from '../../broker/client.ts';
+import { queen } from '../../broker/client.ts';
+import { findQueue, shownQueue } from '../../broker/targets.ts';
 import { formatBytes, formatCount, formatTime, literal, plural } from '../../text/format.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
 import { Card, Page, Stat, Stats, Switcher } from '../../ui/page.tsx';
@@ -33,8 +34,7 @@ const TABS = [
 export function QueuePage({ queue }: { readonly queue: string }): ReactNode {
   const detail = useQuery({
     queryKey: ['queue', queue],
-    queryFn: () =>
-      orMissing(shaped<QueueDetail>(queen.admin.getQueue(queue, { includePartitions: false }))),
+    queryFn: () => findQueue(queue),
   });
   const { data } = detail;
   const actions = data && (
@@ -55,6 +55,7 @@ export function QueuePage({ queue }: { readonly queue: string }): ReactNode {
       crumbs={[{ label: 'Queues', href: links.queues() }]}
       subtitle={data && `Created ${formatTime(data.createdAt)}`}
       actions={actions}
+      shows={data ? shownQueue(data) : undefined}
     >
       <Loaded query={detail}>
         {(loaded) =>

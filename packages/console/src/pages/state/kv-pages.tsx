@@ -108,6 +108,7 @@ export function KvNamespacePage({ namespace }: { readonly namespace: string }): 
     <Page
       title={namespace}
       actions={<PutAction namespace={namespace} />}
+      shows={{ names: { Namespace: namespace } }}
       crumbs={[{ label: 'KV', href: links.kvNamespaces() }]}
     >
       <SwitchNotice of="kvEnabled" />

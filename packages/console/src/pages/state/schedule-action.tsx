@@ -32,10 +32,10 @@ function ScheduleDialog(): ReactNode {
   const when = form.when.trim();
   const isCron = when.startsWith('@') || when.split(/\s+/).length > 3;
   const run = async (): Promise<string> => {
-    const { name, queue } = form;
+    const [name, queue] = [form.name.trim(), form.queue.trim()];
     const message = {
       queue,
-      partition: form.partition || undefined,
+      partition: form.partition.trim() || undefined,
       payload: parseTyped('payload', form.payload),
     };
     if ((await orMissing(queen.schedules.get(name))) !== null)

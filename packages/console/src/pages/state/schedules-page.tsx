@@ -49,7 +49,7 @@ const COLUMNS: readonly Column<ScheduleRow>[] = [
     cell: (row) => <Count value={row.runs + (row.manualRuns ?? 0)} />,
   },
   {
-    header: 'Last run',
+    header: 'Last scheduled run',
     kind: 'number',
     isOptional: true,
     cell: (row) => <RelativeTime value={row.lastRunAt} />,
@@ -136,6 +136,11 @@ function ScheduleDrawer({ name }: { readonly name: string }): ReactNode {
                   <code>{schedule.lastError}</code>. The broker keeps trying.
                 </Notice>
               )}
+              {schedule.warning && (
+                <Notice tone="warning">
+                  <Text>{schedule.warning}</Text>
+                </Notice>
+              )}
               <ScheduleFacts schedule={schedule} />
               <Headers headers={schedule.headers} />
               <h3>Payload</h3>
@@ -171,7 +176,8 @@ function ScheduleFacts({ schedule }: { readonly schedule: ScheduleDetail }): Rea
             <span className="muted">In your time zone</span>
           </>
         ),
-        'Last run': <Time value={schedule.lastRunAt} />,
+        'Last scheduled run': <Time value={schedule.lastRunAt} />,
+        'Runs by hand': schedule.manualRuns,
         'After an outage': AFTER_OUTAGE[schedule.missed],
         'Skipped while unfinished': schedule.skipped?.toString(),
         Changed: <Time value={schedule.updatedAt} />,
@@ -183,16 +189,20 @@ function ScheduleFacts({ schedule }: { readonly schedule: ScheduleDetail }): Rea
 
 function ScheduleActions({ schedule }: { readonly schedule: ScheduleDetail }): ReactNode {
   const { name, queue, paused } = schedule;
-  const act = (action: 'run' | 'pause' | 'resume' | 'delete', done: string) => async () => {
+  const act = (action: 'pause' | 'resume' | 'delete', done: string) => async () => {
     await queen.schedules[action](name);
     if (action === 'delete') close();
     return `${done} the schedule ${name}.`;
+  };
+  const run = async (): Promise<string> => {
+    await queen.schedules.run(name);
+    return `Ran the schedule ${name}: its message is in ${schedule.partition} of ${queue}.`;
   };
   const subject = <Subject>{name}</Subject>;
   return (
     <div className="dialog-actions">
       <Action label="Run now" needs="write">
-        <Confirm title="Run now" verb="Push message" run={act('run', 'Ran')}>
+        <Confirm title="Run now" verb="Push message" run={run}>
           <p>
             The message of {subject} goes to <Subject>{queue}</Subject> now. The next run stays as
             it is.

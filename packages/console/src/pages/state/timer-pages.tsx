@@ -224,9 +224,13 @@ function CancelDialog({ queue, timerKey }: { queue: string; timerKey: string }):
 
 function FireDialog({ queue, timerKey }: { queue: string; timerKey: string }): ReactNode {
   const run = async (): Promise<string> => {
-    const { ok } = await queen.timer(queue).key(timerKey).fire();
+    const { ok, duplicate } = await queen.timer(queue).key(timerKey).fire();
     if (!ok) throw new Error('The timer has already fired, or was cancelled.');
     close();
+    if (duplicate)
+      throw new Error(
+        'Nothing was pushed: the partition already has a message with this transaction id. The timer is removed.',
+      );
     return `Fired the timer ${timerKey}.`;
   };
   return (

@@ -14,7 +14,7 @@ import { removeJob } from './cancellation/tombstones.ts';
 import { firstDependentLink, mayStillRun, unlinkDependencies } from './dependencies/links.ts';
 import { isUnsettled } from './places.ts';
 import type { FinishedJobs, JobTally } from './records/lists.ts';
-import { JOB_FLAG, hasFlag, isFinished, isOpenState } from './records/record.ts';
+import { JOB_FLAG, hasFlag, isFinished, isInPartitions, isOpenState } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { setSide, storeJob } from './records/write.ts';
@@ -48,7 +48,7 @@ function removeFinished(context: PlanContext, job: Job): 'removed' | 'needed' | 
 /** Plans one step of `DELETE /jobs`. */
 export function planRemoveJobs(
   context: PlanContext,
-  { queue, state: wanted, olderThanUs, from }: CommandOf<'removeJobs'>,
+  { queue, state: wanted, olderThanUs, from, ...partitions }: CommandOf<'removeJobs'>,
 ): OutcomeFor<'removeJobs'> {
   const { state, scope, limits } = context;
   const jobs = state.feature(Jobs);
@@ -74,7 +74,8 @@ export function planRemoveJobs(
       Object.assign(at, { position: at.position + 1, serial: 0 });
       continue;
     }
-    const result = job.finishedUs < at.beforeUs ? removeFinished(context, job) : undefined;
+    const isWanted = job.finishedUs < at.beforeUs && isInPartitions(job, partitions);
+    const result = isWanted ? removeFinished(context, job) : undefined;
     at.removed += Number(result === 'removed');
     at.kept += Number(result === 'needed');
     at.serial = job.serial + Number(result !== 'again');

@@ -148,7 +148,8 @@ function decideWrite(context: PlanContext, rows: KvRows, op: KvConditionalOp): S
   }
   const growthRows = Number(old === undefined);
   if ('value' in op) {
-    const put = rows.pendingPut(key, op.value, rows.expiryIn(op.ttlSeconds));
+    const expiresUs = op.keepTtl && old ? old.expiresUs : rows.expiryIn(op.ttlSeconds);
+    const put = rows.pendingPut(key, op.value, expiresUs);
     const growthBytes = rows.growthOf(put);
     return { growthBytes, growthRows, run: () => resultOf(rows.put(put)) };
   }

@@ -1,5 +1,6 @@
 // Fires one timer before it is due, at an operator's request.
 
+import { versionOfCapability } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
@@ -24,6 +25,8 @@ export function planFireTimer(
   if (refusal !== undefined) return refusal;
   const record = readRecord(state, row);
   state.openBlocks.charge(row.headSize + row.payloadSize);
+  const { fires } = state.feature(Timers);
+  const duplicatesBefore = fires.duplicate;
   const error = appendMessage(context, queue, () => record);
   if (error !== undefined) {
     const message = `the queue did not accept the message (${error}); the timer is still pending`;
@@ -31,7 +34,10 @@ export function planFireTimer(
   }
   context.emit({ kind: 'timerDelete', key });
   context.mention(queue, record.partition);
-  return { kind: 'fireTimer', txn: record.txn };
+  const isDuplicate =
+    fires.duplicate > duplicatesBefore &&
+    state.clusterVersion >= versionOfCapability('duplicateFires');
+  return { kind: 'fireTimer', txn: record.txn, ...(isDuplicate && { duplicate: true }) };
 }
 
 function refuseSwitchedOff({ state }: PlanContext): Refused | undefined {

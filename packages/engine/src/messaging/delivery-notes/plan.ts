@@ -26,6 +26,7 @@ const HOUR_US = 3_600_000_000;
 const ERROR_KEPT_US = 7 * 24 * HOUR_US;
 
 const SKIP_KEPT_US = 90 * 24 * HOUR_US;
+const FORGOTTEN_MAX = 1000;
 
 /** Records why the message at `offset` is delivered again. `cursor` is its row after the ack. */
 export function noteError(
@@ -55,6 +56,16 @@ export function noteSkip(context: PlanContext, place: CursorPlace, offset: numbe
     value: new Uint8Array(0),
     deadlineUs: state.nowUs + SKIP_KEPT_US,
   });
+}
+
+/** Removes the notes of the skipped messages that a cursor will get again, among its first 1,000. Returns how many. */
+export function forgetSkips(context: PlanContext, place: CursorPlace, from: number): number {
+  const { state, scope } = context;
+  const noted = state.feature(DeliveryNotes).skipped(scope.tenant, place, FORGOTTEN_MAX);
+  const offsets = noted.filter((it) => it >= from);
+  for (const offset of offsets)
+    context.emit({ kind: 'noteRemove', key: skipKey(scope.tenant, place, offset) });
+  return offsets.length;
 }
 
 /**

@@ -91,6 +91,7 @@ export class DeliveryNotes {
 
   /** Up to `max` of the offsets that repairs have skipped. */
   skipped(tenant: string, place: CursorPlace, max: number): number[] {
+    if (!this.#shares.has(`s${tenant}`)) return [];
     const prefix = skipKey(tenant, place);
     const offsets: number[] = [];
     for (const { key } of this.table.rows({ prefix })) {

@@ -15,6 +15,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { stepOf } from '../../state/step.ts';
 import { partitionsPerStep } from '../../state/work.ts';
+import { forgetSkips } from '../delivery-notes/plan.ts';
 import { endFailurePause } from '../flow-control/failure-pauses.ts';
 import { forgetHandouts } from '../pop-mode/forget.ts';
 import type { RowBudget } from '../pop-mode/forget.ts';
@@ -89,6 +90,8 @@ function seekPartition(context: PlanContext, seeking: Seeking, row: number): boo
   endFailurePause(context, group, row);
   const partition = state.partitions.number.get(row);
   const cursorRow = state.cursors.find(row, group.number);
+  const place = { group: group.number, partition };
+  if (cursorRow !== 0) seeking.budget.left -= forgetSkips(context, place, target);
   // A group with pop mode history must also forget its hand-outs and exits; others need only a new
   // row.
   if (cursorRow === 0 || !hasHandoutHistory(group)) {

@@ -129,7 +129,7 @@ export function* readIdleKeys(
 
 function stepOverKeys(
   { state, scope }: Pick<EngineView, 'state' | 'scope'>,
-  { pool: name, key: wanted, limit, from }: CommandOf<'readPoolKeys'>,
+  { pool: name, key: wanted, limit, paused, from }: CommandOf<'readPoolKeys'>,
   isLeader: boolean,
 ): OutcomeFor<'readPoolKeys'> {
   const running = state.feature(RunningPools);
@@ -160,6 +160,7 @@ function stepOverKeys(
       keys: [useOfKey(state, pool, wanted)],
       holders: holdersOf(state, pool, wanted),
     };
+  if (paused !== undefined) return { ...found, keys: pausedKeys(state, pool, paused.after, limit) };
   const start = from?.row ?? 1;
   const end = Math.min(start + STEP_KEYS, rows.allocator.highWater + 1);
   if (isLeader) chargeWork(state, (end - start) / 4);
@@ -177,6 +178,22 @@ function stepOverKeys(
   );
   const names = [...new Set([...namesOf(state, pool, best), ...configured])].slice(0, limit);
   return { ...found, keys: names.map((it) => useOfKey(state, pool, it)) };
+}
+
+/** The keys with a stored pause. One whose pause has just ended is among them until its row is removed. */
+function pausedKeys(
+  state: State,
+  pool: NamedPool,
+  after: string | undefined,
+  limit: number,
+): KeyUse[] {
+  const rows = state.feature(PoolDefinitions).table.rows({
+    prefix: poolRowKey(pool.name, POOL_ROW.PAUSE),
+    after: after === undefined ? undefined : poolRowKey(pool.name, POOL_ROW.PAUSE, after),
+  });
+  const names: string[] = [];
+  for (const { key } of rows) if (names.push(splitTableKey(key, 3)[3]!) === limit) break;
+  return names.map((it) => useOfKey(state, pool, it));
 }
 
 /** The key of a partition in the pool of its group. */

@@ -93,7 +93,13 @@ const BASE_CAPABILITIES = [
  * The capabilities that need a cluster version above {@link CLUSTER_VERSION_MIN}, with that version. When the
  * minimum reaches an entry, move it to the end of the list above and delete its gates.
  */
-export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = { sealedTexts: 8 };
+export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
+  sealedTexts: 8,
+  partitionRemovals: 8,
+  pausedKeys: 8,
+  ephemeralTotals: 8,
+  duplicateFires: 8,
+};
 
 /** The lowest cluster version at which a capability may be used. */
 export function versionOfCapability(name: string): number {

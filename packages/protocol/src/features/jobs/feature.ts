@@ -120,6 +120,9 @@ const REMOVE_OUTCOME = storedRecord('removeJobs', {
 export interface RemoveJobsCommand {
   readonly kind: 'removeJobs';
   readonly queue: string;
+  /** Both apply if both are given. */
+  readonly partition?: string | undefined;
+  readonly partitionPrefix?: string | undefined;
   /** Undefined for every end. */
   readonly state: JobState | undefined;
   /** Spares the jobs that have ended within this time. */

@@ -52,6 +52,8 @@ export type KvConditionalOp = Conditional &
         readonly op: 'put' | 'putIfAbsent';
         readonly value: string;
         readonly ttlSeconds: number | undefined;
+        /** A row that exists keeps its expiry. */
+        readonly keepTtl?: true;
       }
     | {
         readonly op: 'incr';

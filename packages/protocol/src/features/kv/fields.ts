@@ -14,7 +14,7 @@ const NAMESPACE = /^[a-z0-9][a-z0-9._-]{0,63}$/;
 const NAMES = [
   ...(['op', 'ns', 'key', 'value', 'ttlSeconds', 'forever', 'expect', 'required'] as const),
   ...(['delta', 'min', 'max', 'keys', 'prefix', 'after', 'limit', 'keysOnly'] as const),
-  ...(['namespace', 'includeExpired', 'tenant', 'tenantId'] as const),
+  ...(['namespace', 'includeExpired', 'tenant', 'tenantId', 'keepTtl'] as const),
 ];
 
 /** A field of any KV request. */

@@ -19,7 +19,7 @@ const FIELDS_OF = {
   get: KEYED,
   getMany: ['op', 'ns', 'keys'],
   getPrefix: ['op', 'ns', ...SCAN],
-  put: [...KEYED, 'value', ...EXPIRY, ...CONDITION],
+  put: [...KEYED, 'value', ...EXPIRY, ...CONDITION, 'keepTtl'],
   putIfAbsent: [...KEYED, 'value', ...EXPIRY, 'required'],
   delete: [...KEYED, ...CONDITION],
   incr: [...KEYED, 'delta', ...EXPIRY, 'min', 'max', 'required'],
@@ -128,7 +128,10 @@ function readKeyed(
   const expect = op === 'putIfAbsent' ? 0 : fields.expect(op === 'check');
   if (op === 'delete' || op === 'check') return { op, ns, key, expect, required };
   const ttlSeconds = fields.ttlSeconds();
-  if (op !== 'incr') return { op, ns, key, expect, required, ttlSeconds, value: fields.value() };
+  if (op !== 'incr') {
+    const put = { op, ns, key, expect, required, ttlSeconds, value: fields.value() };
+    return fields.flag('keepTtl') ? { ...put, keepTtl: true } : put;
+  }
   const min = fields.integer('min', Number.MIN_SAFE_INTEGER);
   const max = fields.integer('max', Number.MAX_SAFE_INTEGER);
   if (min > max) throw badBody(`${fields.place}min must not be greater than max`);

@@ -126,6 +126,8 @@ export interface ReadPoolKeysCommand {
   readonly pool: string;
   readonly key: string | undefined;
   readonly limit: number;
+  /** Reads the paused keys instead, in the order of their names. */
+  readonly paused?: { readonly after: string | undefined } | undefined;
   readonly from?: RecordOf<typeof READ_KEYS_OUTCOME>['next'];
 }
 

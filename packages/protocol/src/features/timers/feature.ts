@@ -85,8 +85,12 @@ export interface FireTimerCommand extends TimerAddress {
   readonly kind: 'fireTimer';
 }
 
-/** `txn` is the transaction id of the message; undefined when no such timer was pending. */
-const FIRE_OUTCOME = storedRecord('fireTimer', { txn: field.optional(field.text) });
+/** `txn` is the transaction id of the message; undefined when no such timer was pending. Deduplication has dropped a `duplicate`. */
+const FIRE_OUTCOME = storedRecord(
+  'fireTimer',
+  { txn: field.optional(field.text) },
+  { duplicate: field.boolean },
+);
 
 const FIRE_TIMER: FeatureCommandTraits<FireTimerCommand, RecordOf<typeof FIRE_OUTCOME>> = {
   kind: 'fireTimer',

@@ -19,6 +19,7 @@ import { readJsonBody, readOptionalBody } from '../../http/body/json-body.ts';
 import { requestIds } from '../request-options.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { SeekBody, SubscriptionBody } from './schemas.ts';
+import { partitionOfPath } from '../name-in-query.ts';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek`. */
 const GROUP_SEGMENT = 3;
@@ -146,7 +147,7 @@ export function seekQueue(edge: Edge, exchange: Exchange, body: Uint8Array): Pro
 
 /** Moves a group in one partition. */
 export function seekPartition(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  return seek(edge, { exchange, body, partition: pathSegment(exchange, PARTITION_SEGMENT) });
+  return seek(edge, { exchange, body, partition: partitionOfPath(exchange, PARTITION_SEGMENT) });
 }
 
 async function seek(

@@ -38,6 +38,7 @@ import {
   SubscriptionBody,
   SCHEMAS,
 } from './schemas.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const SEEK_QUERY: readonly QueryParameter[] = [
   {
@@ -378,7 +379,7 @@ const CHANGES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'seekPartition',
     input: { isDestructive: true },
-    query: SEEK_QUERY,
+    query: [nameParameter('partition'), ...SEEK_QUERY],
     summary: 'Seeks a group in one partition.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => seekPartition(edge, exchange, body)),
   },

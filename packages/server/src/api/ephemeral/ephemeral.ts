@@ -13,7 +13,14 @@ import type { Refused, RequestId } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
-import { awaitOwnWrites, readState, bodyHandler, queryOf, submitCommand } from '../control.ts';
+import {
+  awaitOwnWrites,
+  readState,
+  bodyHandler,
+  queryOf,
+  requireCapability,
+  submitCommand,
+} from '../control.ts';
 import { codeResponse } from '../../http/response/error-response.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { reportFindings } from '../../http/input/warn.ts';
@@ -39,12 +46,20 @@ export function pushHandler(edge: Edge): Handler {
   return (exchange) => withBody(exchange, pushes, (_exchange, body) => push(edge, exchange, body));
 }
 
-/** Drops this node's messages of a queue. */
+/** Whether a request is for all nodes, and not only this one. */
+async function isForAll(edge: Edge, exchange: Exchange): Promise<boolean> {
+  if (queryOf(exchange).boolean('allNodes') !== true) return false;
+  await requireCapability(edge, 'ephemeralTotals', 'allNodes');
+  return true;
+}
+
+/** Drops the messages of a queue. */
 export async function reset(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const { queue } = accepted(parseEphemeralReset(body));
+  const method = (await isForAll(edge, exchange)) ? 'resetAll' : 'reset';
   return json({
     queue,
-    dropped: await edge.ephemeral.reset(queue, requestIdOf(edge, { exchange, body })),
+    dropped: await edge.ephemeral[method](queue, requestIdOf(edge, { exchange, body })),
   });
 }
 
@@ -114,21 +129,23 @@ export async function remove(edge: Edge, exchange: Exchange): Promise<Response> 
   return json({ queue, deleted: wasThere || wasDeclared, declared: wasDeclared });
 }
 
-/** Lists the queues of this node. */
+/** Lists the queues. */
 export async function list(edge: Edge, exchange: Exchange): Promise<Response> {
   const hasOwn = queryOf(exchange).boolean('ownOptions') === true;
-  const { queues, bytes } = await readOwn(edge, () => edge.ephemeral.list());
+  const { queues, bytes } = (await isForAll(edge, exchange))
+    ? await edge.ephemeral.listAll()
+    : await readOwn(edge, () => edge.ephemeral.list());
   const rows = hasOwn ? queues : queues.map((row) => ({ ...row, ownOptions: undefined }));
   return json({ queues: rows, count: queues.length, cellBytes: bytes });
 }
 
-/** Counts pending messages in this node's part of a queue. */
+/** Counts pending messages of a queue. */
 export async function depth(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
-  const group = queryOf(exchange).text('group') ?? '';
-  const view = await readOwn(edge, () =>
-    edge.ephemeral.depth(queue, group === '' ? undefined : group),
-  );
+  const group = queryOf(exchange).text('group') || undefined;
+  const view = (await isForAll(edge, exchange))
+    ? await edge.ephemeral.depthAll(queue, group)
+    : await readOwn(edge, () => edge.ephemeral.depth(queue, group));
   if (view !== undefined) return json(view);
   const message = 'this node has no ephemeral queue of that name: a push or a pop creates it';
   throw new BrokerError('ephemeral_queue_not_found', message);

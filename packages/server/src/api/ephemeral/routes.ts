@@ -19,6 +19,12 @@ import {
 } from './ephemeral.ts';
 import * as schemas from './schemas.ts';
 
+const ALL_NODES = {
+  name: 'allNodes',
+  description: 'Covers the partitions of all nodes. It fails if one of them does not respond.',
+  schema: { type: 'boolean', default: false },
+} as const;
+
 const BASE = '/api/v1/ephemeral';
 const SWITCH_PATH = '/api/v1/system/ephemeral';
 const ID = 'e:5d0f6a3b8c02a1b3:Default:4294967296.16384';
@@ -231,6 +237,7 @@ const CONTROL: readonly RouteRecord[] = [
     section,
     takesIdempotencyKey: true,
     summary: 'Drops this node’s messages of a queue.',
+    query: [ALL_NODES],
     body: {
       schema: schemas.EphemeralResetBody,
       isRequired: true,
@@ -274,6 +281,7 @@ const CONTROL: readonly RouteRecord[] = [
     section,
     summary: 'Lists the ephemeral queues on this node, counting only the partitions that it owns.',
     query: [
+      ALL_NODES,
       {
         name: 'ownOptions',
         description: 'Adds the options that each queue was declared with.',
@@ -300,6 +308,7 @@ const CONTROL: readonly RouteRecord[] = [
     section,
     summary: 'Counts the pending messages in this node’s partitions of a queue.',
     query: [
+      ALL_NODES,
       textFilter(
         'group',
         'Count only messages that this group has not acknowledged. Default: all messages.',

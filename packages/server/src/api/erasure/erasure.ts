@@ -20,6 +20,7 @@ import { json } from '../../http/response/responses.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { FOUND_LIMITS, whilePresent } from '../find/find.ts';
 import { ClearDisksBody } from './schemas.ts';
+import { partitionOfPath } from '../name-in-query.ts';
 
 /** The search reads all timers and the old part of each topic, so it gets more time than other requests. */
 const TIMEOUT_MS = 3_600_000;
@@ -43,7 +44,7 @@ export async function showEntity(edge: Edge, exchange: Exchange): Promise<Respon
 
 /** `DELETE /api/v1/resources/queues/:queue/partitions/:partition`. */
 export async function erase(edge: Edge, exchange: Exchange): Promise<Response> {
-  const at = { queue: pathSegment(exchange, 4), partition: pathSegment(exchange, 6) };
+  const at = { queue: pathSegment(exchange, 4), partition: partitionOfPath(exchange, 6) };
   const keepsCopies = queryOf(exchange).boolean('keepCopies') === true;
   const holders = await readState(edge, (view) => readCopyHolders(view, at.queue), 'leader');
   const isOwn = (queue: string): boolean => isGranted(edge.access?.grants, queue);

@@ -12,6 +12,7 @@ import {
 import type { Feature, RouteRecord } from '../route.ts';
 import { erase, clearDisks, showEntity } from './erasure.ts';
 import { EraseResult, FoundEntity, SCHEMAS, ClearDisksBody, ClearDisksStatus } from './schemas.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const PART = { queue: 'orders', messages: 18, deadLetters: 1, timers: 2, streamKeys: 0, traces: 4 };
 
@@ -48,6 +49,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'erasePartition',
     query: [
+      nameParameter('partition'),
       {
         name: 'keepCopies',
         description:

@@ -16,6 +16,7 @@ import { pathSegment } from '../../http/request/target.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import { pauseBody } from './pause-text.ts';
 import { LimitsBody, PauseBody } from './schemas.ts';
+import { partitionOfPath } from '../name-in-query.ts';
 
 /** Size of the list. */
 export const LIST_LIMITS = { limitDefault: 1000, limitMax: 10_000 };
@@ -41,7 +42,7 @@ export function groupPlace(exchange: Exchange): Place & { readonly group: string
 export function partitionPlace(
   exchange: Exchange,
 ): Record<'queue' | 'group' | 'partition', string> {
-  return { ...groupPlace(exchange), partition: pathSegment(exchange, 7) };
+  return { ...groupPlace(exchange), partition: partitionOfPath(exchange, 7) };
 }
 
 /** The name in `/api/v1/resources/queues/:queue/…`. */

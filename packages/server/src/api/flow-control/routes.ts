@@ -29,6 +29,7 @@ import {
   PauseBody,
   SCHEMAS,
 } from './schemas.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const GROUP = '/api/v1/consumer-groups/:group/queues/:queue';
 const QUEUE = '/api/v1/resources/queues/:queue';
@@ -142,6 +143,7 @@ const PARTITION_PAUSES: readonly RouteRecord[] = [
     id: 'pausePartition',
     summary: 'Stops delivery from one partition to one group.',
     input: { isDestructive: true },
+    query: [nameParameter('partition')],
     body: {
       schema: PauseBody,
       isRequired: false,
@@ -168,6 +170,7 @@ const PARTITION_PAUSES: readonly RouteRecord[] = [
     path: `${GROUP}/partitions/:partition/resume`,
     id: 'resumePartition',
     summary: 'Ends the pause of a partition, and wakes waiting pops.',
+    query: [nameParameter('partition')],
     responses: partitionResponses(null),
     handler: (edge) =>
       bodyHandler(edge, (exchange, body) => setPartitionPause(edge, { exchange, body })),

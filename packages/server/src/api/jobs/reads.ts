@@ -2,12 +2,12 @@
 
 import type { AwaitedJob, FoundJobs } from '@queen-ts/engine';
 import {
+  countJobsIn,
   openJobError,
   openSecretBytes,
   readDependencies,
   readJob,
   readJobPage,
-  readJobSummary,
   readJobsById,
 } from '@queen-ts/engine';
 import { BrokerError, JOB_STATES, QueryError } from '@queen-ts/protocol';
@@ -119,7 +119,14 @@ export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response
   if (parent !== undefined && partition !== undefined)
     throw new QueryError('the query parameters parent and partition exclude each other: omit one');
   requireReadGrant(edge, queue, partition);
-  const filter = { queue, partition, parent, state, before, limit: queryLimit(query, JOB_PAGE) };
+  const filter = {
+    queue,
+    ...partitionsOf(exchange),
+    parent,
+    state,
+    before,
+    limit: queryLimit(query, JOB_PAGE),
+  };
   const { jobs, next } = await readState(edge, (view) => readJobPage(view, filter), 'leader');
   return jobsResponse(edge, jobs, { next: next?.toString() });
 }
@@ -127,10 +134,23 @@ export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response
 /** `GET /jobs/counts`. */
 export async function countJobs(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = queryOf(exchange).text('queue') || undefined;
-  requireReadGrant(edge, queue, undefined);
-  return json(await readState(edge, (view) => readJobSummary(view, queue), 'leader'));
+  const filter = { queue, ...partitionsOf(exchange) };
+  requireReadGrant(edge, queue, filter.partition);
+  return json(await readState(edge, (view) => countJobsIn(view, filter), 'leader'));
 }
 
+/** The query's filter by partition. */
+export function partitionsOf(
+  exchange: Exchange,
+): Record<'partition' | 'partitionPrefix', string | undefined> {
+  const query = queryOf(exchange);
+  return {
+    partition: query.text('partition') || undefined,
+    partitionPrefix: query.text('partitionPrefix') || undefined,
+  };
+}
+
+/** A prefix needs the grant for the whole queue, because it reads all of its jobs. */
 function requireReadGrant(
   edge: Edge,
   queue: string | undefined,

@@ -62,6 +62,10 @@ const JOB_STORE_ERRORS = [
 const REPORT_ERRORS = [...JOB_STORE_ERRORS, 'job_not_found', 'job_not_held'] as const;
 
 const QUEUE = textFilter('queue', 'Only the jobs of this queue.');
+const PARTITIONS = [
+  textFilter('partition', 'Only the jobs under this partition name.'),
+  textFilter('partitionPrefix', "Only the jobs whose partition's name starts with this."),
+];
 
 const ID = 'fe64892557ff4kq0c71z141z3';
 const LEASE_ID = '019b76da-a800-7000-8000-000000000000';
@@ -119,7 +123,7 @@ const ROUTES: readonly RouteRecord[] = [
     query: [
       QUEUE,
       textFilter('state', `One of ${JOB_STATES.join(', ')}.`),
-      textFilter('partition', 'Only the jobs under this partition name.'),
+      ...PARTITIONS,
       textFilter('parent', 'Only the children of this job, from all its steps.'),
       textFilter('after', 'The `next` of the previous page.'),
       {
@@ -149,6 +153,7 @@ const ROUTES: readonly RouteRecord[] = [
     summary: "Removes the records of a queue's finished jobs, with their results.",
     query: [
       { ...QUEUE, isRequired: true },
+      ...PARTITIONS,
       textFilter('state', `One of ${FINISHED_STATES.join(', ')}. Default: all of these.`),
       {
         name: 'olderThanSeconds',
@@ -173,7 +178,7 @@ const ROUTES: readonly RouteRecord[] = [
     mountPath: ONE,
     id: 'countJobs',
     summary: 'Counts jobs by state.',
-    query: [QUEUE],
+    query: [QUEUE, ...PARTITIONS],
     responses: {
       200: {
         description: 'The records that have not expired.',

@@ -21,12 +21,12 @@ import { reportFindings } from '../../http/input/warn.ts';
 import { refusalResponse } from '../../http/response/error-response.ts';
 import { json } from '../../http/response/responses.ts';
 import { withProducer } from '../../security/auth/producer.ts';
-import { bodyHandler, queryOf, readState, submitCommand } from '../control.ts';
+import { bodyHandler, queryOf, readState, requireCapability, submitCommand } from '../control.ts';
 import { submitReplay } from '../dead-letters/dead-letters.ts';
 import { requestOptions } from '../request-options.ts';
 import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
-import { jobIdOf } from './reads.ts';
+import { jobIdOf, partitionsOf } from './reads.ts';
 import { jobJson, jsonOfParts } from './render.ts';
 import type { JsonParts } from './render.ts';
 import { FINISHED_STATES } from './schemas.ts';
@@ -105,9 +105,18 @@ export async function removeJobs(edge: Edge, exchange: Exchange): Promise<Respon
     throw new QueryError(
       'query parameter olderThanSeconds must be a whole number from 0 to 999999999',
     );
+  const empty = ['partition', 'partitionPrefix'].find((it) => query.text(it) === '');
+  if (empty !== undefined)
+    throw new QueryError(
+      `query parameter ${empty} is empty: omit it to remove the jobs of all partitions`,
+    );
+  const partitions = partitionsOf(exchange);
+  if ((partitions.partition ?? partitions.partitionPrefix) !== undefined)
+    await requireCapability(edge, 'partitionRemovals', 'removing jobs by partition');
   const command = {
     kind: 'removeJobs',
     queue,
+    ...partitions,
     state,
     olderThanUs: Number(age) * 1_000_000,
   } as const;

@@ -43,7 +43,16 @@ const KV_READ_ERRORS: readonly ErrorCode[] = [
 const KV = { scope: 'tenant', section: 'KV' } as const;
 
 /** As query parameters these reach the handler, which refuses any query with a reason of its own. */
-const OPTION_NAMES = ['expect', 'required', 'ttlSeconds', 'forever', 'prefix', 'after', 'limit'];
+const OPTION_NAMES = [
+  'expect',
+  'required',
+  'ttlSeconds',
+  'forever',
+  'keepTtl',
+  'prefix',
+  'after',
+  'limit',
+];
 
 const ONE_KEY = {
   ...KV,

@@ -17,6 +17,12 @@ const EXPIRY = {
   ttlSeconds: z.int().min(1).optional().describe('Send this or `forever`.'),
   forever: z.boolean().optional(),
 };
+const KEEP = {
+  keepTtl: z
+    .boolean()
+    .optional()
+    .describe('A key that exists keeps its expiry. The given one is for a new key.'),
+};
 const REQUIRED = {
   required: z.boolean().optional().describe('A lost condition rolls back the whole request.'),
 };
@@ -33,7 +39,7 @@ export const KvOperation = z.union([
   z.object({ op: z.literal('get'), ...KEYED }),
   z.object({ op: z.literal('getMany'), ns: Namespace, keys: z.array(Key) }),
   z.object({ op: z.literal('getPrefix'), ns: Namespace, prefix: Key, ...SCAN }),
-  z.object({ op: z.literal('put'), ...KEYED, value: Value, ...EXPIRY, ...CONDITION }),
+  z.object({ op: z.literal('put'), ...KEYED, value: Value, ...EXPIRY, ...KEEP, ...CONDITION }),
   z.object({ op: z.literal('putIfAbsent'), ...KEYED, value: Value, ...EXPIRY, ...REQUIRED }),
   z.object({ op: z.literal('delete'), ...KEYED, ...CONDITION }),
   z.object({
@@ -55,7 +61,7 @@ export const KvBody = z.union([
 ]);
 
 /** The body of a put through the path. */
-export const KvPutBody = z.object({ value: Value, ...EXPIRY, ...CONDITION });
+export const KvPutBody = z.object({ value: Value, ...EXPIRY, ...KEEP, ...CONDITION });
 
 /** The body of a delete through the path. */
 export const KvDeleteBody = z.object(CONDITION).nullable();

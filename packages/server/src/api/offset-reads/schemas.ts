@@ -41,6 +41,12 @@ export const FetchBody = z.object({
     z.object({
       queue: z.string(),
       partition: PartitionName,
+      asGroup: z
+        .string()
+        .optional()
+        .describe(
+          'If this group is filtered, reads the messages that it gets, which have their own offsets.',
+        ),
       offset: z.int().min(0).describe('The first offset to read.'),
       maxBytes: held({ min: 1, max: ENTRY_BYTES_MAX, absent: ENTRY_BYTES_DEFAULT }).describe(
         'Default 1 MiB, at most 8 MiB. The first record is always returned.',

@@ -15,6 +15,7 @@ import { instant, partitionRow } from '../queues/queue-list.ts';
 import { capBody } from '../pop-mode/cap.ts';
 import { keyDetailBody } from '../pools/pools.ts';
 import { sentenceOf } from './sentence.ts';
+import { partitionOfPath } from '../name-in-query.ts';
 
 /** Position of the queue in `/api/v1/resources/queues/:queue/partitions`. */
 const RESOURCE_SEGMENT = 4;
@@ -68,7 +69,7 @@ export async function listGroupPartitions(edge: Edge, exchange: Exchange): Promi
 export async function explainPartition(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const group = pathSegment(exchange, GROUP_SEGMENT);
-  const at = { queue, group, partition: pathSegment(exchange, PARTITION_SEGMENT) };
+  const at = { queue, group, partition: partitionOfPath(exchange, PARTITION_SEGMENT) };
   const found = await readState(edge, (view) => readExplanation(view, at), 'leader');
   if (found === 'no queue') return json(NO_QUEUE, 404);
   if (found === 'no partition') return json({ error: 'Partition not found' }, 404);

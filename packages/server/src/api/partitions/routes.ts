@@ -12,6 +12,7 @@ import {
   PAGE_LIMITS,
 } from './partitions.ts';
 import { Explanation, GroupPartitionPage, PartitionPage, SCHEMAS } from './schemas.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const GROUP_PARTITIONS = '/api/v1/consumer-groups/:group/queues/:queue/partitions';
 
@@ -100,6 +101,7 @@ export const PARTITIONS_API: Feature = {
       ...READ,
       path: `${GROUP_PARTITIONS}/:partition/explain`,
       id: 'explainPartition',
+      query: [nameParameter('partition')],
       summary: 'Explains what a group is waiting for in a partition.',
       description:
         'Reflects every write that was acknowledged before this request. Queue mode is the group `__QUEUE_MODE__`.',

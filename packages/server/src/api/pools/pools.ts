@@ -1,7 +1,7 @@
 // Handlers of the routes of pools.
 
 import { readIdleKeys, readKeyPause, readOverrides, readPool, readPools } from '@queen-ts/engine';
-import { BrokerError, POOL_LIMITS, shown } from '@queen-ts/protocol';
+import { BrokerError, POOL_LIMITS, QueryError, shown } from '@queen-ts/protocol';
 import type {
   Calendar,
   CommandOf,
@@ -15,10 +15,17 @@ import type { Exchange } from '../../http/exchange.ts';
 import { queryLimit } from '../../http/request/query-parameters.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { json } from '../../http/response/responses.ts';
-import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';
+import {
+  queryOf,
+  readState,
+  refuseLongNames,
+  requireCapability,
+  submitCommand,
+} from '../control.ts';
 import { askedPause, partitionPlace } from '../flow-control/flow-control.ts';
 import type { Write } from '../request-options.ts';
 import { groupBody, limitsBody, poolBody, readDefinition, readOverride } from './definition.ts';
+import { pathOrQuery } from '../name-in-query.ts';
 
 /** The sizes of a page. */
 export const POOL_PAGE = { limitDefault: 100, limitMax: POOL_LIMITS.keysListedMax };
@@ -33,10 +40,8 @@ function poolOf(exchange: Exchange): string {
 
 /** The names in `/api/v1/pools/:pool/keys/:key`. The query names a key that no path can hold. */
 function keyOf(exchange: Exchange): { pool: string; key: string } {
-  const [inPath, inQuery] = [pathSegment(exchange, 5), queryOf(exchange).text('key')];
-  if (inQuery !== undefined && inPath !== '-')
-    throw new BrokerError('bad_request', 'with the parameter key, the key in the path must be "-"');
-  const key = checkedLength(inQuery ?? inPath, 'a key', POOL_LIMITS.keyLengthMax);
+  const sent = pathOrQuery(exchange, 'key', pathSegment(exchange, 5));
+  const key = checkedLength(sent, 'a key', POOL_LIMITS.keyLengthMax);
   return { pool: poolOf(exchange), key };
 }
 
@@ -211,13 +216,18 @@ function readKeys(
 }
 
 export async function listKeys(edge: Edge, exchange: Exchange): Promise<Response> {
-  const [pool, limit] = [poolOf(exchange), queryLimit(queryOf(exchange), POOL_PAGE)];
+  const [pool, { after, limit }] = [poolOf(exchange), pageOf(exchange)];
+  const paused = queryOf(exchange).boolean('paused') ? { after } : undefined;
+  if (paused) await requireCapability(edge, 'pausedKeys', 'listing paused keys');
+  else if (after !== undefined)
+    throw new QueryError('query parameter after needs paused=true: the busiest keys have no pages');
   await edge.room?.reserve(limit * KEY_BYTES);
   const found = await readKeys(edge, exchange, {
     kind: 'readPoolKeys',
     pool,
     key: undefined,
     limit,
+    paused,
   });
   if (!found.isFound) throw noPool(pool);
   const { slots, activeKeys, isComplete: complete } = found;
@@ -225,7 +235,10 @@ export async function listKeys(edge: Edge, exchange: Exchange): Promise<Response
     slots,
     activeKeys,
     complete,
-    keys: found.keys.map((it) => keyBody(it, edge.broker.calendar)),
+    keys: found.keys
+      .filter((it) => !paused || it.pause)
+      .map((it) => keyBody(it, edge.broker.calendar)),
+    next: paused && found.keys[limit - 1]?.key,
   });
 }
 

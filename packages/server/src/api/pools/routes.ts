@@ -32,6 +32,7 @@ import {
   PoolOverrideList,
   SCHEMAS,
 } from './schemas.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const POOL = '/api/v1/pools/:pool';
 const KEY = `${POOL}/keys/:key`;
@@ -184,8 +185,15 @@ const ROUTES: readonly RouteRecord[] = [
     ...READ_ON_LEADER,
     path: `${POOL}/keys`,
     id: 'listPoolKeys',
-    summary: 'Lists the busiest keys of a pool.',
-    query: [LIMIT],
+    summary: 'Lists the busiest keys of a pool, or the paused ones.',
+    query: [
+      ...PAGE,
+      {
+        name: 'paused',
+        description: 'Lists the paused keys by name. Only these have pages.',
+        schema: { type: 'boolean', default: false },
+      },
+    ],
     responses: {
       200: {
         description: 'As the leader sees them.',
@@ -279,6 +287,7 @@ const ROUTES: readonly RouteRecord[] = [
     ...PAUSE,
     path: '/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/pause-key',
     id: 'pauseKeyOfPartition',
+    query: [nameParameter('partition')],
     summary:
       "Pauses the key of a partition in its group's pool, for a worker that knows neither name.",
     handler: (edge) =>

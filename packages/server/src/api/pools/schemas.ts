@@ -85,6 +85,7 @@ export const PoolKeyDetail = PoolKey.extend({
 });
 
 export const PoolKeyList = z.object({
+  next: z.string().optional().describe('With `paused`: the `after` of the next page.'),
   slots: Count.describe('Of all keys.'),
   activeKeys: Count.describe('The keys that have slots or ready partitions.'),
   complete: z

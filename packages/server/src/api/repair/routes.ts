@@ -14,6 +14,7 @@ import {
   RetryGroupResult,
   SCHEMAS,
 } from './schemas.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const SHARED = {
   method: 'POST',
@@ -31,6 +32,7 @@ const ROUTES: readonly RouteRecord[] = [
     id: 'repairPartition',
     summary: 'Retries, skips or dead-letters the message at a group’s head in one partition.',
     description: 'A worker that holds the message loses its lease or receipt.',
+    query: [nameParameter('partition')],
     body: {
       schema: RepairBody,
       isRequired: true,

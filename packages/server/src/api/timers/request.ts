@@ -6,6 +6,7 @@ import * as zlib from 'node:zlib';
 import type { HotEdge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { pathRest, pathSegment } from '../../http/request/target.ts';
+import { pathOrQuery } from '../name-in-query.ts';
 
 /** Positions in `/api/v1/timers/:queue/:timerKey`. */
 const QUEUE_SEGMENT = 3;
@@ -25,7 +26,7 @@ export function queueOf(exchange: Exchange): string {
 
 /** The timer of the path. Throws `timers_bad_request`. */
 export function addressOf(exchange: Exchange): TimerAddress {
-  const key = pathRest(exchange, KEY_SEGMENT);
+  const key = pathOrQuery(exchange, 'key', pathRest(exchange, KEY_SEGMENT));
   const timerKey = checkedName(key, { field: 'timerKey', reason: 'timers_key_required' });
   return { queue: queueOf(exchange), timerKey };
 }

@@ -24,6 +24,7 @@ import {
   TimersBody,
 } from './schemas.ts';
 import { cancelTimer, fireTimer, timersHandler } from './writes.ts';
+import { nameParameter } from '../name-in-query.ts';
 
 const PATH = '/api/v1/timers';
 const TIMERS = { scope: 'tenant', section: 'Timers' } as const;
@@ -161,6 +162,7 @@ const ROUTES: readonly RouteRecord[] = [
     id: 'peekTimer',
     openTo: 'clients',
     summary: 'Shows a pending timer with its payload.',
+    query: [nameParameter('key')],
     responses: {
       200: {
         description: 'The timer, or `found: false`.',
@@ -182,7 +184,10 @@ const ROUTES: readonly RouteRecord[] = [
     summary: 'Cancels a timer.',
     description: 'No quota, switch, memory budget or full disk refuses it.',
     takesIdempotencyKey: true,
-    query: [textFilter('txn', 'Echoed when there is no such timer. It is no condition.')],
+    query: [
+      nameParameter('key'),
+      textFilter('txn', 'Echoed when there is no such timer. It is no condition.'),
+    ],
     responses: {
       200: {
         description: '`cancelled` means that the timer never fires.',

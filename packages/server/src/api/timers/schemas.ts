@@ -66,6 +66,12 @@ export const FiredTimer = z
     queue: z.string(),
     timerKey: z.string(),
     txn: z.string().nullable().describe('The transaction id of the message.'),
+    duplicate: z
+      .boolean()
+      .optional()
+      .describe(
+        'The timer is gone, but nothing was pushed: the partition has a message with this transaction id.',
+      ),
   })
   .describe('The result of firing a timer early.');
 

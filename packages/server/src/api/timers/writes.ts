@@ -80,9 +80,9 @@ export async function fireTimer(
   const queue = checkedName(sent.queue, { field: 'queue', reason: 'timers_queue_required' });
   const timerKey = checkedName(sent.timerKey, { field: 'timerKey', reason: 'timers_key_required' });
   const command = { kind: 'fireTimer', queue, timerKey } as const;
-  const { txn = null } = await submitCommand(edge, { exchange, body }, command);
+  const { txn = null, duplicate } = await submitCommand(edge, { exchange, body }, command);
   const ok = txn !== null;
-  return json({ ok, status: ok ? 'fired' : 'absent', queue, timerKey, txn });
+  return json({ ok, status: ok ? 'fired' : 'absent', queue, timerKey, txn, duplicate });
 }
 
 /** A body that does not parse is reviewed too: a misspelled field may be the cause. */

@@ -1,12 +1,22 @@
-// Lists jobs, newest first. Each filter is a union of ranges of an index, and two filters leapfrog each other, so
+// Lists jobs, newest first, and counts those of some partitions. Each filter but a prefix is a union of ranges of an index, and two filters leapfrog each other, so
 // a page visits few jobs that are not on it.
 
-import { JOB_STATES } from '@queen-ts/protocol';
+import { JOB_STATES, isGranted } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';
-import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobLists, requireJob, viewOfJob } from './read.ts';
+import { isInPartitions } from '../records/record.ts';
+import type { JobPartitions } from '../records/record.ts';
+import { hasExpiredLease } from './expired-leases.ts';
+import {
+  JOB_PAGE_BYTES,
+  JOB_READ_UNITS,
+  jobLists,
+  readJobSummary,
+  requireJob,
+  viewOfJob,
+} from './read.ts';
 import type { JobView } from './read.ts';
 import { Jobs } from '../records/state.ts';
 
@@ -14,10 +24,9 @@ import { Jobs } from '../records/state.ts';
 const MISSES_UNITS_MAX = 1_000_000;
 
 /** Which jobs to list. */
-export interface JobFilter {
+export interface JobFilter extends JobPartitions {
   readonly queue: string | undefined;
   readonly state: JobState | undefined;
-  readonly partition: string | undefined;
   /** Only the children of this job, from all its steps. It replaces `partition`. */
   readonly parent?: string | undefined;
   readonly limit: number;
@@ -69,6 +78,41 @@ export function* entityRuns(
   }
 }
 
+/** The runs of the caller's jobs in one state or in all. */
+function* stateRuns(view: EngineView, queue: string | undefined, state?: JobState): Read<Run[]> {
+  const { byState } = view.state.feature(Jobs).lists;
+  const indexes = state === undefined ? byState : [byState[JOB_STATES.indexOf(state)]!];
+  return (yield* jobLists(view, queue)).flatMap((list) =>
+    indexes.map((index) => ({ index, prefix: [list], head: Infinity })),
+  );
+}
+
+/** Like `readJobSummary`, for some partitions. It reads each job of a partition, or for a prefix each job of the queue. */
+export function* countJobsIn(
+  view: EngineView,
+  filter: Pick<JobFilter, 'queue' | keyof JobPartitions>,
+): ReturnType<typeof readJobSummary> {
+  const { queue, partition, partitionPrefix } = filter;
+  if ((partition ?? partitionPrefix) === undefined) return yield* readJobSummary(view, queue);
+  const jobs = view.state.feature(Jobs);
+  // It also refuses a queue outside the caller's grants.
+  let runs = yield* stateRuns(view, queue);
+  if (partition !== undefined)
+    runs = [...(yield* entityRuns(view, partition, queue))].flatMap(([name, run]) =>
+      isGranted(view.scope.grants, name) ? run : [],
+    );
+  const counts = Object.fromEntries(JOB_STATES.map((it) => [it, 0]));
+  let leaseExpired = 0;
+  for (let serial = Number.MAX_SAFE_INTEGER; serial > 0;) {
+    serial = yield* newest(view, runs, serial - 1);
+    const job = serial === 0 ? undefined : jobs.get(serial);
+    if (job === undefined || !isInPartitions(job, filter)) continue;
+    counts[job.state]! += 1;
+    leaseExpired += Number(hasExpiredLease(view, job));
+  }
+  return { counts, leaseExpired };
+}
+
 /** Reads a page. `next` is the `before` of the next one; a page with it may be short or empty. */
 export function* readJobPage(
   view: EngineView,
@@ -76,14 +120,7 @@ export function* readJobPage(
 ): Read<{ readonly jobs: JobView[]; readonly next?: number }> {
   const { queue, state, partition, parent, limit } = filter;
   const jobs = view.state.feature(Jobs);
-  const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
-  const byState = (yield* jobLists(view, queue)).flatMap((list) =>
-    positions.map((it): Run => ({
-      index: jobs.lists.byState[it]!,
-      prefix: [list],
-      head: Infinity,
-    })),
-  );
+  const byState = yield* stateRuns(view, queue, state);
   let byEntity: Run[] | undefined;
   if (parent !== undefined)
     byEntity = [
@@ -104,6 +141,11 @@ export function* readJobPage(
     max -= 1;
     const job = jobs.get(serial);
     if (job === undefined || job.state !== (state ?? job.state)) continue;
+    if (!isInPartitions(job, filter)) {
+      missedUnits += 2 * JOB_READ_UNITS + byState.length;
+      if (missedUnits > MISSES_UNITS_MAX) return { jobs: page, next: serial };
+      continue;
+    }
     if (page.length === limit || bytes >= JOB_PAGE_BYTES)
       return { jobs: page, next: page.at(-1)!.job.serial };
     page.push(viewOfJob(view, job));

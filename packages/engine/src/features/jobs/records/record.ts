@@ -2,7 +2,7 @@
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
-import type { Id128, JobState } from '@queen-ts/protocol';
+import type { Id128, CommandOf, JobState } from '@queen-ts/protocol';
 
 /** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
 export interface JobPlace {
@@ -386,4 +386,17 @@ export function writeData(out: ByteWriter, bytes: Uint8Array | undefined): void 
 export function readData(reader: ByteReader): Uint8Array | undefined {
   const size = reader.varint();
   return size === 0 ? undefined : new Uint8Array(reader.raw(size));
+}
+
+/** Selects jobs by their partition's name. */
+export type JobPartitions = Pick<CommandOf<'removeJobs'>, 'partition' | 'partitionPrefix'>;
+
+/** Whether a job passes a filter by partition. An erased job is under no partition. */
+export function isInPartitions(job: Job, { partition, partitionPrefix }: JobPartitions): boolean {
+  if ((partition ?? partitionPrefix) === undefined) return true;
+  return (
+    job.state !== 'erased' &&
+    job.partition === (partition ?? job.partition) &&
+    job.partition.startsWith(partitionPrefix ?? '')
+  );
 }
