@@ -99,6 +99,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   pausedKeys: 8,
   ephemeralTotals: 8,
   duplicateFires: 8,
+  keptExpiry: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */
