@@ -355,10 +355,7 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     }
     await sendBinary(eve.connect, bob.held);
     expect(await bob.takeTurn(), 'after binary bodies').toEqual(await twin.takeTurn());
-    expect(ROUTES.map(({ id }) => id).filter((id) => !accepted.has(id))).toEqual([
-      'popQueue',
-      'countJobs',
-    ]);
+    expect(ROUTES.map(({ id }) => id).filter((id) => !accepted.has(id))).toEqual(['popQueue']);
   },
   120_000,
 );

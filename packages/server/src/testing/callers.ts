@@ -9,7 +9,7 @@ import { ROUTES } from '../api/index.ts';
 import { bindRoutes } from '../api/mounting/mount.ts';
 import { buildDocument } from '../api/openapi/document.ts';
 import { createEdge } from '../edge.ts';
-import type { Edge, EdgeConfig } from '../edge.ts';
+import type { Edge } from '../edge.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { routeCiphers } from '../security/encryption/route-cipher.ts';
 import { routedApp } from '../api/mounting/routed-app.ts';

@@ -2,7 +2,6 @@
 
 import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
 import { measureRows, namesIn } from '../../state/scans.ts';
-import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { budgetBytes } from '../quotas/holders.ts';
