@@ -47,7 +47,7 @@ const jobIdOf = (scene: Scene): string => scene.text(10).padEnd(64, 'j');
 /** The longest valid value of each text parameter. Undefined leaves it out, as it has no size of its own. */
 const PARAMETERS: Readonly<Record<string, (scene: Scene) => string | undefined>> = {
   ...each(['queue', 'search'], ({ queue }) => queue),
-  ...each(['partition', 'name', 'group', 'consumerGroup'], ({ group }) => group),
+  ...each(['partition', 'partitionPrefix', 'name', 'group', 'consumerGroup'], ({ group }) => group),
   ...each(['namespace', 'task'], (scene) => scene.text(411)),
   ...each(['key', 'timerKey', 'prefix'], (scene) => scene.text(512)),
   ...each(['workerId', 'attemptId', 'hostname'], (scene) => scene.text(128)),
