@@ -214,7 +214,10 @@ test.for(JOBS)('an exception in %s delays only that work', async (job) => {
         await scene.cluster.time.pass(30e6);
       },
       async check() {
-        const { text } = await tenant.send(['GET', '/pop/queue/later?wait=false&batch=9']);
+        const { text } = await tenant.send([
+          'GET',
+          '/pop/queue/later?wait=false&batch=9&partitions=9',
+        ]);
         expect(
           JSON.parse(text)
             .messages.map(({ data }) => data)
