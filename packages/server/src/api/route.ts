@@ -40,12 +40,12 @@ export interface NamedSchemas {
 /** What one folder of `api/` contributes. */
 export interface Feature {
   readonly routes: readonly RouteRecord[];
-  readonly schemas: NamedSchemas;
+  /** Its schemas, by their names in the OpenAPI document. */
+  readonly schemas: object;
 }
 
 /** A route that worker threads serve themselves. Its handler cannot reach what only the core thread has. */
 export interface HotRouteRecord extends RouteRecord {
-  readonly scope: 'tenant';
   readonly handler: (edge: HotEdge) => Handler;
 }
 

@@ -27,6 +27,8 @@ export interface RouteFacts extends Operation {
   readonly mountPath?: string;
   /** The last parameter of `path` takes the rest of the path, slashes included: read it with `pathRest`. */
   readonly hasRestParameter?: true;
+  /** The query parameter for a value that the last parameter of `path` cannot hold, such as `..`. The path then has `-`. */
+  readonly alsoInQuery?: 'partition' | 'key';
   readonly role: Role;
   /** Who may use it without a role: keys and their client tokens within their grants, or only keys. Default: neither. */
   readonly openTo?: 'clients' | 'keys';

@@ -29,12 +29,13 @@ import { readState, refuseLongNames } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
 import { json } from '../../http/response/responses.ts';
-import { readLimits } from '../flow-control/flow-control.ts';
+import { limitsOf } from '../flow-control/flow-control.ts';
+import { LimitsBody } from '../flow-control/schemas.ts';
 import { checkKey } from '../keys/keys.ts';
 import { checkedName } from '../schedules/reads.ts';
 import { readDefinition } from '../schedules/writes.ts';
-import { readDefinition as readPoolDefinition, readOverride } from '../pools/definition.ts';
-import { checkedPoolName } from '../pools/pools.ts';
+import { definitionOf, overrideOf, poolName } from '../pools/definition.ts';
+import { PoolBody, PoolKeyBody } from '../pools/schemas.ts';
 import { ModeBody } from '../pop-mode/schemas.ts';
 import { readQuotaBody } from '../quotas/quota-body.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
@@ -135,15 +136,15 @@ export async function checkConfiguration(
   if (kafkaConfigs) readKafkaConfigs(kafkaConfigs);
   if (mode ?? limits) refuseLongNames({ queue: text('queue'), group: text('name') });
   if (mode) checkMode(mode);
-  if (limits) readLimits(limits);
+  if (limits) limitsOf(readJsonBody(LimitsBody, limits));
   if (schedule) {
     readDefinition(edge, exchange, schedule, checkedName(text('name')));
   }
   const declaration = ephemeral && parseEphemeralConfigure(ephemeral);
   if (declaration && 'kind' in declaration)
     throw new BrokerError(declaration.code, declaration.message);
-  if (pool) readPoolDefinition(checkedPoolName(text('name')), pool);
-  if (poolKey) readOverride(poolKey);
+  if (pool) definitionOf(poolName(text('name')), readJsonBody(PoolBody, pool));
+  if (poolKey) overrideOf(readJsonBody(PoolKeyBody, poolKey));
   if (quota) readQuotaBody(quota);
   if (key) await checkKey(edge, { exchange, body: key });
   if (connections) await checkSeries(edge, connections);

@@ -1,12 +1,17 @@
 // A pause as responses show it: as JSON, and in `Queen-Pop-Reason`.
 
 import type { Calendar, ScopedPause } from '@queen-ts/protocol';
+import type { z } from 'zod';
+import type { Pause } from './schemas.ts';
 
 /** What a string of a structured header cannot hold, and the separators that simple parsers split at. */
 const UNSAFE = /[^\x20-\x7e]+|["%,;\\]/g;
 
 /** The `Pause` of the API; null for none. */
-export function pauseBody(pause: ScopedPause | undefined, calendar: Calendar): object | null {
+export function pauseBody(
+  pause: ScopedPause | undefined,
+  calendar: Calendar,
+): z.infer<typeof Pause> | null {
   if (pause === undefined) return null;
   const { scope, by = null, reason = null, sinceUs, untilUs } = pause;
   const until = untilUs === undefined ? null : calendar.formatMs(untilUs);

@@ -3,7 +3,6 @@
 import { FLOW_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Deliveries = z.int().min(1).max(FLOW_LIMITS.countMax);
 const Period = z.int().min(1).max(FLOW_LIMITS.periodMsMax);
@@ -86,7 +85,7 @@ export const FlowControlChange = z
   })
   .describe('The state after a change. A resumed group still shows the pause of its queue.');
 
-const PausedPartition = z
+export const PausedPartition = z
   .object({ queue: z.string(), group: z.string(), partition: z.string(), pause: Pause })
   .describe('A partition that is paused for one group.');
 
@@ -118,17 +117,3 @@ export const OperationRefusal = z
     headOffset: Count.optional().describe('With `head_moved`: where the head is now.'),
   })
   .describe('Why nothing was changed.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { LimitsBody, PauseBody },
-  responses: {
-    Pause,
-    Rate,
-    FlowControl,
-    FlowControlChange,
-    FlowControlList,
-    PausedPartition,
-    PartitionPauseChange,
-    OperationRefusal,
-  },
-};

@@ -1,62 +1,81 @@
 // The named schemas of the document, collected from all features.
 
 import { z } from 'zod';
-import { ErrorEnvelope, NoSuchRoute, PlainError, Unsuccessful } from '../error-schemas.ts';
-import { FEATURES } from '../index.ts';
+import * as errorSchemas from '../error-schemas.ts';
+import { FEATURES, ROUTES } from '../index.ts';
 import type { JsonSchema } from './document-types.ts';
 
-const BODIES = Object.fromEntries(
-  FEATURES.flatMap(({ schemas }) => Object.entries(schemas.requests)),
+const INT32_MAX = 2 ** 31 - 1;
+
+const { ErrorEnvelope, ...otherErrors } = errorSchemas;
+
+const NAMES: ReadonlyMap<unknown, string> = new Map(
+  [
+    { Error: ErrorEnvelope, ...otherErrors },
+    ...FEATURES.flatMap(({ schemas }) =>
+      'requests' in schemas ? (Object.values(schemas) as object[]) : [schemas],
+    ),
+  ] // OLD
+    .flatMap((schemas) => Object.entries(schemas))
+    .map(([name, schema]) => [schema, name]),
 );
 
-const RESPONSES = {
-  Error: ErrorEnvelope,
-  NoSuchRoute,
-  PlainError,
-  Unsuccessful,
-  ...Object.fromEntries(FEATURES.flatMap(({ schemas }) => Object.entries(schemas.responses))),
-};
-
-const NAMES: ReadonlyMap<z.ZodType, string> = new Map(
-  [...Object.entries(BODIES), ...Object.entries(RESPONSES)].map(([name, schema]) => [schema, name]),
-);
-
-/** `components.schemas` of the document. */
+/** `components.schemas` of the document. A part that requests share with responses is written out in the requests. */
 export function componentSchemas(): Readonly<Record<string, JsonSchema>> {
-  return { ...convert(BODIES, 'input'), ...convert(RESPONSES, 'output') };
+  const bodies = ROUTES.flatMap(({ body }) => body?.schema ?? []);
+  const responses = ROUTES.flatMap((it) => Object.values(it.responses)).flatMap(
+    (it) => it.schema ?? [],
+  );
+  const shown = namedParts([...Object.values(errorSchemas), ...responses], 'output');
+  return {
+    ...convert(namedParts(bodies, 'input').difference(shown), 'input'),
+    ...convert(shown, 'output'),
+  };
 }
 
 /** A reference to a named schema. Throws when no feature names it. */
 export function referTo(schema: z.ZodType): JsonSchema {
   const name = NAMES.get(schema);
   if (name === undefined)
-    throw new Error('a route uses a schema without a name: add it to SCHEMAS of its feature');
+    throw new Error("a route uses a schema without a name: export it from its feature's schemas");
   return { $ref: uriOf(name) };
 }
 
-function convert(
-  schemas: Readonly<Record<string, z.ZodType>>,
-  io: 'input' | 'output',
-): Record<string, JsonSchema> {
+type Direction = 'input' | 'output';
+
+/** The named ones among `roots` and their parts. Numbers and texts are always written out. */
+function namedParts(roots: readonly z.ZodType[], io: Direction): Set<z.core.$ZodType> {
+  const found = new Set<z.core.$ZodType>(roots);
+  z.toJSONSchema(z.union([...found]), {
+    io,
+    override({ zodSchema, jsonSchema: { type } }) {
+      if (NAMES.has(zodSchema) && type !== 'integer' && type !== 'string') found.add(zodSchema);
+    },
+  });
+  return found;
+}
+
+function convert(named: Iterable<z.core.$ZodType>, io: Direction): Record<string, JsonSchema> {
   const registry = z.registry<{ id: string }>();
-  for (const [id, schema] of Object.entries(schemas)) registry.add(schema, { id });
-  const { schemas: converted } = z.toJSONSchema(registry, { io, uri: uriOf });
+  for (const schema of named) registry.add(schema, { id: NAMES.get(schema)! });
+  const { schemas } = z.toJSONSchema(registry, { io, uri: uriOf, override: forGenerators });
   return Object.fromEntries(
-    Object.entries(converted).map(([id, { $schema: _dialect, $id: _uri, ...schema }]) => [
-      id,
-      opened(schema) as JsonSchema,
-    ]),
+    Object.entries(schemas)
+      .toSorted(([a], [b]) => a.localeCompare(b, 'en'))
+      .map(([id, { $schema: _dialect, $id: _uri, ...schema }]) => [id, schema]),
   );
 }
 
-/** Allows unknown members: responses may gain fields, and clients ignore those. */
-function opened(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(opened);
-  if (typeof value !== 'object' || value === null) return value;
-  const members = Object.entries(value).filter(
-    ([name, member]) => name !== 'additionalProperties' || member !== false,
-  );
-  return Object.fromEntries(members.map(([name, member]) => [name, opened(member)]));
+/** Rewrites what generated clients would get wrong. */
+function forGenerators({ jsonSchema: schema }: { jsonSchema: z.core.JSONSchema.BaseSchema }): void {
+  // Responses may gain fields.
+  if (schema.additionalProperties === false) delete schema.additionalProperties;
+  if (schema.type === 'integer' && (schema.maximum ?? Infinity) > INT32_MAX)
+    schema.format = 'int64';
+  if (typeof schema.const === 'boolean') {
+    schema.enum = [schema.const];
+    delete schema.const;
+  }
 }
 
 function uriOf(name: string): string {

@@ -39,6 +39,7 @@ export interface OperationObject {
   readonly operationId: string;
   /** The access level that the operation requires. */
   readonly 'x-role': string;
+  readonly 'x-also-in-query'?: string;
   /** Absent for a public operation. */
   readonly security?: readonly Readonly<Record<string, readonly string[]>>[];
   readonly summary: string;

@@ -35,7 +35,8 @@ request header \`Queen-Strict: true\` they are a 400 instead, and nothing is cha
 data always refuses an unknown name that looks like a filter.
 
 Path segments are percent-encoded; an encoded slash stays inside its segment. A parameter marked
-\`x-rest-of-path\` also takes unencoded slashes.
+\`x-rest-of-path\` also takes unencoded slashes. No path can hold the names \`.\` and \`..\`: send \`-\` as the last parameter,
+and the name in the query parameter that the operation has in \`x-also-in-query\`.
 
 An error response is \`{"error", "code"}\`: the code is stable and the text is for people. 429, 503 and 507
 include \`Retry-After\`. After \`timeout\`, \`retry\` or \`outcome_unknown\`, a write may have been applied: retry it
@@ -206,6 +207,7 @@ function operationObject(operation: RouteRecord): OperationObject {
     tags: [section],
     operationId: id,
     'x-role': role,
+    ...(operation.alsoInQuery && { 'x-also-in-query': operation.alsoInQuery }),
     // The empty alternative is a node without authentication.
     ...(errors.includes('unauthorized') ? { security: [{ bearer: [] }, {}] } : {}),
     summary,

@@ -13,7 +13,7 @@ import { pathSegment } from '../../http/request/target.ts';
 import { pauseBody } from '../flow-control/pause-text.ts';
 import { instant, partitionRow } from '../queues/queue-list.ts';
 import { capBody } from '../pop-mode/cap.ts';
-import { keyDetailBody } from '../pools/pools.ts';
+import { keyDetailBody } from '../pools/keys.ts';
 import { sentenceOf } from './sentence.ts';
 import { partitionOfPath } from '../name-in-query.ts';
 

@@ -1,18 +1,46 @@
-// Reads the body of a pool or of an override, and shows the stored one. The same body always gives the same bytes.
+// Checks a pool or an override, and shows the stored one. The same body always gives the same bytes.
 
 import type { PoolView } from '@queen-ts/engine';
-import { BrokerError, patternProblem, QUEUE_MODE_GROUP, shown } from '@queen-ts/protocol';
+import {
+  BrokerError,
+  patternProblem,
+  POOL_LIMITS,
+  QUEUE_MODE_GROUP,
+  shown,
+} from '@queen-ts/protocol';
 import type { KeyOverride, PoolDefinition, PoolLimits } from '@queen-ts/protocol';
 import type { z } from 'zod';
-import { readJsonBody } from '../../http/body/json-body.ts';
+import type { Shown } from '../contract/index.ts';
 import { refuseLongNames } from '../control.ts';
 import { rateOf } from '../flow-control/flow-control.ts';
-import { PoolBody, PoolKeyBody } from './schemas.ts';
+import type { Pool, PoolBody, PoolKeyBody } from './schemas.ts';
 
 const bad = (message: string): BrokerError => new BrokerError('bad_request', message);
 
-export function readDefinition(name: string, body: Uint8Array): PoolDefinition {
-  const sent = readJsonBody(PoolBody, body);
+/** Returns the name, or throws `name_too_long`. */
+export function poolName(name: string): string {
+  return checkedLength(name, "a pool's name", POOL_LIMITS.nameLengthMax);
+}
+
+/** As {@link poolName}, with a key. */
+export function poolKey({
+  pool,
+  key,
+}: Record<'pool' | 'key', string>): Record<'pool' | 'key', string> {
+  return { key: checkedLength(key, 'a key', POOL_LIMITS.keyLengthMax), pool: poolName(pool) };
+}
+
+function checkedLength(name: string, what: string, lengthMax: number): string {
+  if (name.length <= lengthMax) return name;
+  throw new BrokerError('name_too_long', `${what} may have at most ${lengthMax} characters`);
+}
+
+export function noPool(name: string): BrokerError {
+  const message = `there is no pool ${shown(name)}: create it with PUT /api/v1/pools/:pool`;
+  return new BrokerError('pool_not_found', message);
+}
+
+export function definitionOf(name: string, sent: z.infer<typeof PoolBody>): PoolDefinition {
   if ((sent.name ?? name) !== name)
     throw bad(`name must be ${shown(name)}, as in the path, or be left out`);
   const seen = new Set<string>();
@@ -34,8 +62,7 @@ export function readDefinition(name: string, body: Uint8Array): PoolDefinition {
 }
 
 /** Undefined if the body sets nothing. */
-export function readOverride(body: Uint8Array): KeyOverride | undefined {
-  const sent = readJsonBody(PoolKeyBody, body);
+export function overrideOf(sent: z.infer<typeof PoolKeyBody>): KeyOverride | undefined {
   const override = { ...limitsOf('', sent), weight: sent.weight ?? undefined };
   return (override.concurrency ?? override.rate ?? override.weight) === undefined
     ? undefined
@@ -52,7 +79,7 @@ function limitsOf(prefix: string, sent: z.infer<typeof PoolBody>['perKey']): Poo
   return { concurrency: sent?.concurrency ?? undefined, rate: rateOf(`${prefix}rate`, sent?.rate) };
 }
 
-export function limitsBody({ concurrency, rate }: PoolLimits): object {
+export function limitsBody({ concurrency, rate }: PoolLimits): z.infer<typeof Pool>['total'] {
   return { concurrency: concurrency ?? null, rate: rate ?? null };
 }
 
@@ -61,7 +88,7 @@ export function groupBody(group: string): string | null {
   return group === QUEUE_MODE_GROUP ? null : group;
 }
 
-export function poolBody({ name, key, groups, perKey, total }: PoolView): object {
+export function poolBody({ name, key, groups, perKey, total }: PoolView): Shown<typeof Pool> {
   return {
     name,
     key,

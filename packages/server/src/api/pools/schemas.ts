@@ -5,7 +5,6 @@ import { POOL_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count } from '../fields.ts';
 import { InFlight, Pause, Rate, SentRate } from '../flow-control/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Pattern = z.string().max(POOL_LIMITS.patternLengthMax);
 const Weight = z.int().min(1).max(POOL_LIMITS.weightMax);
@@ -58,9 +57,9 @@ export const PoolList = z.object({
   next: z.string().optional().describe('The `after` of the next page; absent on the last.'),
 });
 
-export const PoolDeletion = z.object({ deleted: z.boolean() });
+export const PoolDeletion = z.object({ deleted: z.boolean().describe('False if there was none.') });
 
-const PoolKey = z
+export const PoolKey = z
   .object({
     key: z.string().describe('Empty for the partitions whose names do not match the pattern.'),
     slots: Count,
@@ -76,7 +75,7 @@ const PoolKey = z
   })
   .describe('What a key uses, and the limits that are in force for it.');
 
-const SlotHolder = z
+export const SlotHolder = z
   .object({ queue: z.string(), group: z.string().nullable(), partition: z.string(), slots: Count })
   .describe('A partition whose lease or receipts take slots.');
 
@@ -113,20 +112,3 @@ export const PoolKeyPause = z.object({
   key: z.string(),
   pause: PoolKey.shape.pause,
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { PoolBody, PoolKeyBody },
-  responses: {
-    Pool,
-    PoolChange,
-    PoolList,
-    PoolDeletion,
-    PoolKey,
-    SlotHolder,
-    PoolKeyDetail,
-    PoolKeyList,
-    PoolOverrideList,
-    PoolKeyChange,
-    PoolKeyPause,
-  },
-};

@@ -110,7 +110,7 @@ export const PopAnswer = z.object({
 export const PopRefusal = z.object({
   success: z.literal(false),
   error: z.string().min(1),
-  messages: z.tuple([]),
+  messages: z.array(z.unknown()).max(0),
 });
 
 export const SCHEMAS: NamedSchemas = {

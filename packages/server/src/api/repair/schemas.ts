@@ -4,7 +4,6 @@
 import { FLOW_LIMITS, REPAIR_ACTIONS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Offset, Uuid } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** What to do with the message at the head. */
 export const RepairBody = z
@@ -62,8 +61,3 @@ export const PurgeQueueResult = z
     deadLettersKept: Count,
   })
   .describe('What a purge removed, or would remove.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { RepairBody, PurgeQueueBody },
-  responses: { RepairResult, RetryGroupResult, PurgeQueueResult },
-};

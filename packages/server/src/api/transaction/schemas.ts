@@ -140,7 +140,7 @@ export const RolledBack = z.object({
       '`rejected_ack`, `duplicate`, `conflict`, `kv_precondition`, `too_large`, `bad_request`, …',
     ),
   error: z.string().min(1),
-  results: z.tuple([]),
+  results: z.array(z.unknown()).max(0),
   queueName: z.string().optional().describe('With `conflict`, like `partition` and `nextOffset`.'),
   partition: z.string().optional(),
   nextOffset: Offset.optional().describe('The offset that the next message of the partition gets.'),

@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { arrayPieces, objectPieces, pacedJson, Pieces } from './paced-json.ts';
+import { members, pacedJson, rows, verbatim } from './paced-json.ts';
 
 /** A clock that moves by `stepUs` whenever it is read. */
 function steppingClock(stepUs: number) {
@@ -19,7 +19,11 @@ function steppingClock(stepUs: number) {
 describe('an answer in pieces', () => {
   test('is the document that they make, texts and bytes alike', async () => {
     const bytes = new TextEncoder().encode('{"ä":1}');
-    const response = await pacedJson(steppingClock(0), ['{"a":', bytes, ',"b":"ö"}'], 201);
+    const response = await pacedJson(
+      steppingClock(0),
+      { a: verbatim(bytes), b: verbatim('"ö"') },
+      201,
+    );
     expect(response.status).toBe(201);
     expect(response.headers.get('content-type')).toBe('application/json');
     expect(await response.text()).toBe('{"a":{"ä":1},"b":"ö"}');
@@ -39,24 +43,31 @@ describe('an answer in pieces', () => {
         log.push(`turn ${turn}`);
       }
     })();
-    const response = await pacedJson(steppingClock(600), pieces());
+    const response = await pacedJson(steppingClock(600), verbatim(pieces()));
     await others;
     expect(await response.text()).toBe('[1,2,3]');
     expect(log.indexOf('turn 1')).toBeLessThan(log.indexOf(']'));
   });
 
-  test('may have members and rows of any kind', () => {
-    const rows = new Pieces(arrayPieces([1, 2], (n) => ({ n })));
-    const none = new Pieces(arrayPieces([], (n) => n));
-    const text = [
-      ...objectPieces([
-        ['a"b', null],
-        ['rows', rows],
-        ['none', none],
-        ['last', { x: [] }],
+  test('may have members and rows of any kind', async () => {
+    const value = {
+      'a"b': null,
+      absent: undefined,
+      inner: { rows: rows([1, 2], (n) => ({ n, wide: verbatim('9007199254740993') })) },
+      none: rows([], (n) => n),
+      ordered: members([
+        ['b', 1],
+        ['2', { x: [] }],
+        ['__proto__', members([])],
       ]),
-    ].join('');
-    expect(text).toBe('{"a\\"b":null,"rows":[{"n":1},{"n":2}],"none":[],"last":{"x":[]}}');
-    expect([...objectPieces([])].join('')).toBe('{}');
+    };
+    expect(await (await pacedJson(steppingClock(0), value)).text()).toBe(
+      '{"a\\"b":null,"inner":{"rows":[{"n":1,"wide":9007199254740993},{"n":2,"wide":9007199254740993}]},' +
+        '"none":[],"ordered":{"b":1,"2":{"x":[]},"__proto__":{}}}',
+    );
+  });
+
+  test('is refused inside a plain array, where it would be sent as an object', async () => {
+    await expect(pacedJson(steppingClock(0), [verbatim('1')])).rejects.toThrow('use rows()');
   });
 });
