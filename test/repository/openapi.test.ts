@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { generateFiles } from './openapi/generated-files.ts';
-import { renderTypes } from './openapi/typescript.ts';
+import { Types } from './openapi/typescript.ts';
 
 it('the generated files are current: `npm run openapi` writes them', async () => {
   for (const [path, text] of await generateFiles()) {
@@ -26,5 +26,7 @@ it.each([
   [{ Gone: {} }, 'the OpenAPI document has no schema Gone'],
   [{ Caller: { omit: ['pushLimits.gone'] } }, 'the schema of Caller has no field pushLimits.gone'],
 ])('refuses to generate the types %j', (types, message) => {
-  expect(() => renderTypes(buildDocument().components.schemas, types)).toThrow(message);
+  expect(() => new Types(buildDocument().components.schemas, types).declarations()).toThrow(
+    message,
+  );
 });

@@ -5,8 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { renderDefaults, renderReference, renderTable } from './queue-options.ts';
-import { RESPONSE_TYPES } from './response-types.ts';
-import { renderTypes } from './typescript.ts';
+import { renderAlsoInQuery, renderRouteTypes } from './routes.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const REFERENCE = join(ROOT, 'docs/reference/queue-options.md');
@@ -19,8 +18,13 @@ export async function generateFiles(): Promise<Map<string, string>> {
   return new Map([
     await sdkFile(
       'admin/responses.ts',
-      'Response bodies, as the OpenAPI document describes them. Times are ISO strings.',
-      renderTypes(document.components.schemas, RESPONSE_TYPES),
+      'The routes and their bodies, as the OpenAPI document describes them. Times are ISO strings.',
+      renderRouteTypes(document),
+    ),
+    await sdkFile(
+      'http/also-in-query.ts',
+      'By route, the query parameter for a name that the last parameter of the path cannot hold.',
+      renderAlsoInQuery(document),
     ),
     await sdkFile(
       'queue/queue-defaults.ts',

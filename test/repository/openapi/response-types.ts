@@ -16,6 +16,10 @@ export interface ResponseType {
   readonly readonly?: readonly ('fields' | 'arrays')[];
   /** Programs can augment an interface, whereas an alias is assignable to a `Record`. Each stays as released. */
   readonly isInterface?: true;
+  /** It is in a request: read-only, and an optional field may be undefined. */
+  readonly isSent?: boolean;
+  /** Only the types of routes refer to it. */
+  readonly isLocal?: true;
 }
 
 const INTERFACE = { isInterface: true } as const;

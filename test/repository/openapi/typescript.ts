@@ -21,18 +21,32 @@ interface Schema {
   readonly additionalProperties?: Schema;
 }
 
-/** One declaration for each of `types`. Throws when `types` names a schema or a field that does not exist. */
-export function renderTypes(
-  schemas: object,
-  types: Readonly<Record<string, ResponseType>>,
-): string {
-  const names = new Map(
-    Object.entries(types).map(([name, type]) => [lookUp(schemas, type.schema ?? name), name]),
-  );
-  const declarations = [...names].map(([schema, name]) =>
-    new Declaration(schemas, names, types[name]!).render(name, schema),
-  );
-  return declarations.join('\n\n');
+/** The types of some schemas, each under a name. */
+export class Types {
+  readonly #schemas: object;
+  readonly #types: Readonly<Record<string, ResponseType>>;
+  readonly #names: ReadonlyMap<Schema, string>;
+
+  /** Throws when `types` names a schema that does not exist. */
+  constructor(schemas: object, types: Readonly<Record<string, ResponseType>>) {
+    this.#schemas = schemas;
+    this.#types = types;
+    this.#names = new Map(
+      Object.entries(types).map(([name, type]) => [lookUp(schemas, type.schema ?? name), name]),
+    );
+  }
+
+  /** One declaration for each. Throws when one names a field that does not exist. */
+  declarations(): string {
+    const render = ([schema, name]: [Schema, string]): string =>
+      new Declaration(this.#schemas, this.#names, this.#types[name]!).render(name, schema);
+    return [...this.#names].map(render).join('\n\n');
+  }
+
+  /** The type of any schema, by its name if it has one. */
+  of(schema: Schema, type: ResponseType = {}): string {
+    return new Declaration(this.#schemas, this.#names, type).nameOrExpand(schema, '');
+  }
 }
 
 class Declaration {
@@ -55,22 +69,22 @@ class Declaration {
     );
     if (stale !== undefined) throw new Error(`the schema of ${name} has no field ${stale}`);
     const declaration = isInterface ? `interface ${name} ${body}` : `type ${name} = ${body};`;
-    return `${comment(schema)}export ${declaration}`;
+    return `${comment(schema)}${this.#type.isLocal ? '' : 'export '}${declaration}`;
   }
 
-  #nameOrExpand(schema: Schema, path: string): string {
+  nameOrExpand(schema: Schema, path: string): string {
     return this.#names.get(schema) ?? this.#expand(schema, path);
   }
 
   #expand(schema: Schema, path: string): string {
     if (schema.$ref !== undefined) {
       const target = lookUp(this.#schemas, schema.$ref.slice(REFERENCE_PREFIX.length));
-      return this.#nameOrExpand(target, path);
+      return this.nameOrExpand(target, path);
     }
     if (schema.allOf !== undefined) throw new Error(`allOf is not supported, at "${path}"`);
     const alternatives =
       ('const' in schema ? [schema.const] : schema.enum)?.map((value) => JSON.stringify(value)) ??
-      (schema.anyOf ?? schema.oneOf)?.map((part) => this.#nameOrExpand(part, path)) ??
+      (schema.anyOf ?? schema.oneOf)?.map((part) => this.nameOrExpand(part, path)) ??
       [schema.type ?? 'unknown'].flat().map((type) => this.#ofType(type, schema, path));
     return [...new Set(alternatives)].join(' | ');
   }
@@ -79,12 +93,12 @@ class Declaration {
     if (type === 'integer') return 'number';
     if (type === 'object') return this.#object(schema, path);
     if (type !== 'array') return type;
-    return `${this.#readonly('arrays')}(${this.#nameOrExpand(schema.items ?? {}, path)})[]`;
+    return `${this.#readonly('arrays')}(${this.nameOrExpand(schema.items ?? {}, path)})[]`;
   }
 
   #object({ properties, required = [], additionalProperties }: Schema, parent: string): string {
     if (properties === undefined) {
-      return `Record<string, ${this.#nameOrExpand(additionalProperties ?? {}, parent)}>`;
+      return `Record<string, ${this.nameOrExpand(additionalProperties ?? {}, parent)}>`;
     }
     const fields = Object.entries(properties).flatMap(([name, schema]) => {
       const path = parent === '' ? name : `${parent}.${name}`;
@@ -95,15 +109,16 @@ class Declaration {
         isIn(this.#type.required) || (required.includes(name) && !isIn(this.#type.optional));
       const type = isIn(this.#type.untyped)
         ? 'Record<string, unknown>'
-        : this.#nameOrExpand(schema, path);
+        : this.nameOrExpand(schema, path);
       const doc = comment(schema);
-      return `${doc && '\n'}${doc}${this.#readonly('fields')}${name}${isRequired ? '' : '?'}: ${type};`;
+      const absent = this.#type.isSent && !isRequired && type !== 'unknown' ? ' | undefined' : '';
+      return `${doc && '\n'}${doc}${this.#readonly('fields')}${name}${isRequired ? '' : '?'}: ${type}${absent};`;
     });
     return `{ ${fields.join(' ')} }`;
   }
 
   #readonly(what: 'fields' | 'arrays'): string {
-    return this.#type.readonly?.includes(what) ? 'readonly ' : '';
+    return this.#type.isSent || this.#type.readonly?.includes(what) ? 'readonly ' : '';
   }
 }
 

@@ -5,6 +5,7 @@ import type { TimerListOptions } from '../features/timers.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api, named, queryString } from '../http/paths.ts';
 import type { Query } from '../http/paths.ts';
+import type { CallArguments, ResponseOf, Route } from '../http/routes.ts';
 import { refuseExtra, refusePartOfGroup } from '../input/narrowing.ts';
 import type { QueueSelection, QueueStats, TimeRange } from './monitoring-types.ts';
 import type { PartitionPage, PartitionQuery } from './partition-status.ts';
@@ -71,6 +72,16 @@ export class Admin extends PoolOperations {
   constructor(http: HttpClient) {
     super(http);
     this.#http = http;
+  }
+
+  /**
+   * Calls any route of the API that speaks JSON, with the types of its contract.
+   *
+   * @example
+   * const pool = await queen.admin.call('GET /api/v1/pools/:pool', { params: { pool: 'llm' } });
+   */
+  call<R extends Route>(route: R, ...input: CallArguments<R, object>): Promise<ResponseOf<R>> {
+    return this.#http.call(route, ...(input as CallArguments<R>));
   }
 
   async getOverview(params?: Query): Promise<AdminBody> {

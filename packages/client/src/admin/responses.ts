@@ -1,5 +1,427 @@
-// Response bodies, as the OpenAPI document describes them. Times are ISO strings.
+// The routes and their bodies, as the OpenAPI document describes them. Times are ISO strings.
 // `npm run openapi` generates this file: do not edit it.
+
+export interface Routes {
+  'POST /api/v1/lease/:leaseId/extend': { body?: ExtendBody | undefined; response: ExtendAnswer };
+  'POST /api/v1/configure': { body: ConfigureBody; response: ConfiguredQueue };
+  'POST /api/v1/configure/check': { body: CheckBody; response: CheckResult };
+  'PUT /api/v1/resources/queues/:queue/kafka-configs': {
+    body: KafkaConfigsBody;
+    response: KafkaConfigsResult;
+  };
+  'GET /api/v1/resources/queues': {
+    query:
+      'namespace' | 'task' | 'search' | 'limit' | 'offset' | 'sort' | 'order' | 'totals' | 'stats';
+    response: QueueListing;
+  };
+  'GET /api/v1/resources/queues/:queue': {
+    query: 'limit' | 'offset' | 'includePartitions';
+    response: QueueDetail;
+  };
+  'DELETE /api/v1/resources/queues/:queue': { query: 'force'; response: DeleteQueueAnswer };
+  'GET /api/v1/resources/queues/:queue/depth': {
+    query: 'group' | 'limit' | 'offset' | 'includePartitions';
+    response: QueueDepth;
+  };
+  'GET /api/v1/resources/queues/:queue/sizes': { query: 'limit' | 'offset'; response: QueueSizes };
+  'DELETE /api/v1/resources/queues/': { query: 'force'; response: DeleteQueueAnswer };
+  'GET /api/v1/resources/namespaces': { response: NamespaceList };
+  'GET /api/v1/resources/tasks': { response: TaskList };
+  'GET /api/v1/resources/overview': { response: Overview };
+  'GET /api/v1/resources/partitions': {
+    query: 'queue' | 'limit' | 'offset';
+    response: BusiestPartitions;
+  };
+  'POST /api/v1/stats/refresh': { response: RefreshAnswer };
+  'GET /api/v1/dlq': {
+    query: 'queue' | 'consumerGroup' | 'limit' | 'offset';
+    response: DeadLetterList;
+  };
+  'DELETE /api/v1/dlq': { query: 'queue' | 'consumerGroup'; response: PurgeAnswer };
+  'POST /api/v1/dlq/:id/replay': { body?: ReplayBody | undefined; response: ReplayAnswer };
+  'POST /api/v1/dlq/:id/replay/edited': { body: EditedReplayBody; response: ReplayAnswer };
+  'POST /api/v1/messages/:partitionId/:transactionId/retry': {
+    body?: ReplayBody | undefined;
+    response: ReplayAnswer;
+  };
+  'DELETE /api/v1/messages/:partitionId/:transactionId': { response: DeletedMessage };
+  'GET /api/v1/messages/:partitionId/:transactionId': { response: MessageDetail };
+  'GET /api/v1/dead-letters/search': {
+    query:
+      | 'queue'
+      | 'consumerGroup'
+      | 'partition'
+      | 'error'
+      | 'signature'
+      | 'from'
+      | 'to'
+      | 'cursor'
+      | 'limit'
+      | 'order';
+    response: DeadLetterSearchStep;
+  };
+  'GET /api/v1/dead-letters/count': {
+    query:
+      'queue' | 'consumerGroup' | 'partition' | 'error' | 'signature' | 'from' | 'to' | 'cursor';
+    response: DeadLetterCountStep;
+  };
+  'POST /api/v1/dead-letters/redrive': {
+    body: DeadLetterRedriveBody;
+    response: DeadLetterRedriveStep;
+  };
+  'POST /api/v1/dead-letters/purge': { body: DeadLetterPurgeBody; response: DeadLetterPurgeStep };
+  'GET /api/v1/consumer-groups': {
+    query: 'queue' | 'group' | 'limit' | 'offset' | 'totals';
+    response: GroupList;
+  };
+  'GET /api/v1/consumer-groups/:group': { response: GroupDetail };
+  'DELETE /api/v1/consumer-groups/:group': { query: 'deleteMetadata'; response: DeletedGroup };
+  'GET /api/v1/consumer-groups/lagging': {
+    query: 'minLagSeconds' | 'limit' | 'offset';
+    response: LaggingList;
+  };
+  'POST /api/v1/consumer-groups/positions': { body: PositionsBody; response: PositionsAnswer };
+  'DELETE /api/v1/consumer-groups/:group/queues/:queue': {
+    query: 'deleteMetadata';
+    response: DeletedGroup;
+  };
+  'POST /api/v1/consumer-groups/:group/subscription': {
+    body: SubscriptionBody;
+    response: SubscriptionAnswer;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/seek': {
+    query: 'timestamp' | 'toEnd';
+    body?: SeekBody | undefined;
+    response: SeekAnswer;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek': {
+    query: 'partition' | 'timestamp' | 'toEnd';
+    body?: SeekBody | undefined;
+    response: SeekAnswer;
+  };
+  'GET /api/v1/kafka/groups': { query: 'queue' | 'after' | 'limit'; response: KafkaGroupList };
+  'GET /api/v1/kafka/groups/:group': { response: KafkaGroupDetail };
+  'GET /api/v1/resources/queues/:queue/partitions': {
+    query: 'limit' | 'after' | 'name' | 'search';
+    response: PartitionRows;
+  };
+  'GET /api/v1/consumer-groups/:group/queues/:queue/partitions': {
+    query: 'limit' | 'after' | 'name' | 'search' | 'sort' | 'consistent';
+    response: GroupPartitionPage;
+  };
+  'GET /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/explain': {
+    query: 'partition';
+    response: Explanation;
+  };
+  'PUT /api/v1/consumer-groups/:group/queues/:queue/mode': { body: ModeBody; response: ModeState };
+  'GET /api/v1/consumer-groups/:group/queues/:queue/mode': { response: ModeState };
+  'DELETE /api/v1/consumer-groups/:group/queues/:queue/mode': {
+    query: 'inFlight' | 'expectedVersion' | 'dryRun';
+    response: ModeState;
+  };
+  'GET /api/v1/consumer-groups/:group/queues/:queue/inflight': {
+    query: 'partition' | 'state' | 'limit' | 'after' | 'offset';
+    response: InFlightAnswer;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/inflight/release': {
+    body?: ReclaimBody | undefined;
+    response: ReclaimAnswer;
+  };
+  'POST /api/v1/receipt/renew': { body: RenewBody; response: RenewAnswer };
+  'POST /api/v1/system/receipt-keys': { response: ReceiptKeyAnswer };
+  'PUT /api/v1/consumer-groups/:group/queues/:queue/limits': {
+    body: LimitsBody;
+    response: FlowControlChange;
+  };
+  'GET /api/v1/consumer-groups/:group/queues/:queue/limits': { response: FlowControl };
+  'GET /api/v1/flow-control': { query: 'queue' | 'limit' | 'offset'; response: FlowControlList };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/pause': {
+    body?: PauseBody | undefined;
+    response: FlowControlChange;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/resume': { response: FlowControlChange };
+  'POST /api/v1/resources/queues/:queue/pause': {
+    body?: PauseBody | undefined;
+    response: FlowControlChange;
+  };
+  'POST /api/v1/resources/queues/:queue/resume': { response: FlowControlChange };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/pause': {
+    query: 'partition';
+    body?: PauseBody | undefined;
+    response: PartitionPauseChange;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/resume': {
+    query: 'partition';
+    response: PartitionPauseChange;
+  };
+  'GET /api/v1/pools': { query: 'after' | 'limit'; response: PoolList };
+  'PUT /api/v1/pools/:pool': { body: PoolBody; response: PoolChange };
+  'GET /api/v1/pools/:pool': { response: Pool };
+  'DELETE /api/v1/pools/:pool': { response: PoolDeletion };
+  'GET /api/v1/pools/:pool/keys': { query: 'after' | 'limit' | 'paused'; response: PoolKeyList };
+  'GET /api/v1/pools/:pool/overrides': { query: 'after' | 'limit'; response: PoolOverrideList };
+  'GET /api/v1/pools/:pool/keys/:key': { query: 'key'; response: PoolKeyDetail };
+  'PUT /api/v1/pools/:pool/keys/:key': { query: 'key'; body: PoolKeyBody; response: PoolKeyChange };
+  'DELETE /api/v1/pools/:pool/keys/:key': { query: 'key'; response: PoolKeyChange };
+  'POST /api/v1/pools/:pool/keys/:key/pause': {
+    query: 'key';
+    body?: PauseBody | undefined;
+    response: PoolKeyPause;
+  };
+  'POST /api/v1/pools/:pool/keys/:key/resume': { query: 'key'; response: PoolKeyPause };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/pause-key': {
+    query: 'partition';
+    body?: PauseBody | undefined;
+    response: PoolKeyPause;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/repair': {
+    query: 'partition';
+    body: RepairBody;
+    response: RepairResult;
+  };
+  'POST /api/v1/consumer-groups/:group/queues/:queue/retry': { response: RetryGroupResult };
+  'POST /api/v1/resources/queues/:queue/purge': {
+    body?: PurgeQueueBody | undefined;
+    response: PurgeQueueResult;
+  };
+  'GET /api/v1/find/entity': { query: 'name' | 'queue' | 'limit'; response: FoundEntity };
+  'DELETE /api/v1/resources/queues/:queue/partitions/:partition': {
+    query: 'partition' | 'keepCopies';
+    response: EraseResult;
+  };
+  'POST /api/v1/system/clear-disks': {
+    body?: ClearDisksBody | undefined;
+    response: ClearDisksStatus;
+  };
+  'GET /api/v1/messages': {
+    query:
+      'queue' | 'partition' | 'namespace' | 'task' | 'status' | 'from' | 'to' | 'limit' | 'offset';
+    response: MessageList;
+  };
+  'GET /api/v1/find/messages': {
+    query: 'transactionId' | 'text' | 'queue' | 'partition' | 'from' | 'to' | 'cursor' | 'limit';
+    response: FoundMessages;
+  };
+  'GET /api/v1/find/partitions': { query: 'name' | 'limit'; response: FoundPartitions };
+  'POST /api/v1/traces': { body: TraceBody; response: TraceRecorded };
+  'GET /api/v1/traces/names': { query: 'limit' | 'offset'; response: TraceNamePage };
+  'GET /api/v1/traces/by-name/:traceName': { query: 'limit' | 'offset'; response: TracePage };
+  'GET /api/v1/traces/:partitionId/:transactionId': {
+    query: 'limit' | 'offset';
+    response: TracePage;
+  };
+  'POST /api/v1/fetch': { body: FetchBody; response: FetchAnswer };
+  'POST /api/v1/fetch/offsets': { body: OffsetsBody; response: OffsetsAnswer };
+  'POST /api/v1/partitions/changed': { body: ChangedBody; response: ChangedAnswer };
+  'POST /api/v1/feed': { body: FeedBody; response: FeedPage };
+  'POST /api/v1/jobs': { body: JobsBody; response: SubmittedJobs };
+  'GET /api/v1/jobs': {
+    query: 'queue' | 'state' | 'partition' | 'partitionPrefix' | 'parent' | 'after' | 'limit';
+    response: JobList;
+  };
+  'DELETE /api/v1/jobs': {
+    query: 'queue' | 'partition' | 'partitionPrefix' | 'state' | 'olderThanSeconds';
+    response: RemovedJobs;
+  };
+  'GET /api/v1/jobs/counts': {
+    query: 'queue' | 'partition' | 'partitionPrefix';
+    response: JobTotals;
+  };
+  'POST /api/v1/jobs/read': { body: ReadJobsBody; response: JobsById };
+  'GET /api/v1/jobs/:jobId': { query: 'wait' | 'timeout' | 'payload'; response: JobDetail };
+  'GET /api/v1/jobs/:jobId/results': { query: 'from' | 'step'; response: JobResults };
+  'POST /api/v1/jobs/:jobId/cancel': { query: 'force'; response: CancelledJob };
+  'POST /api/v1/jobs/:jobId/retry': { query: 'dependents'; response: RetriedJob };
+  'POST /api/v1/jobs/:jobId/progress': { body: JobProgressBody; response: ChangedJob };
+  'POST /api/v1/jobs/:jobId/complete': { body: JobCompletionBody; response: ChangedJob };
+  'POST /api/v1/jobs/:jobId/children': { body: JobStepBody; response: SubmittedChildren };
+  'POST /api/v1/timers': { body: TimersBody; response: TimersAnswer };
+  'GET /api/v1/timers': { query: 'after' | 'limit'; response: TimerQueuePage };
+  'GET /api/v1/timers/:queue': {
+    query: 'mode' | 'prefix' | 'after' | 'limit';
+    response: TimerListAnswer;
+  };
+  'GET /api/v1/timers/:queue/:timerKey': { query: 'key'; response: TimerAnswer };
+  'DELETE /api/v1/timers/:queue/:timerKey': { query: 'key' | 'txn'; response: TimerResult };
+  'POST /api/v1/timers/fire': { body: FireTimerBody; response: FiredTimer };
+  'PUT /api/v1/schedules/:name': { body: ScheduleBody; response: ScheduleResult };
+  'GET /api/v1/schedules/:name': { response: ScheduleDetail };
+  'DELETE /api/v1/schedules/:name': { response: ScheduleResult };
+  'GET /api/v1/schedules': {
+    query: 'prefix' | 'queue' | 'after' | 'limit';
+    response: ScheduleList;
+  };
+  'POST /api/v1/schedules/:name/pause': { response: ScheduleResult };
+  'POST /api/v1/schedules/:name/resume': { response: ScheduleResult };
+  'POST /api/v1/schedules/:name/run': { response: ScheduleResult };
+  'POST /streams/v1/queries': { body: StreamQueryBody; response: StreamRegistered };
+  'GET /streams/v1/queries': { response: StreamQueryList };
+  'DELETE /streams/v1/queries/:query': { response: StreamDeleted };
+  'POST /streams/v1/state/get': { body: StreamStateBody; response: StreamStateRows };
+  'POST /streams/v1/state/partitions': {
+    body: StreamPartitionsBody;
+    response: StreamPartitionList;
+  };
+  'POST /streams/v1/claim': { body: StreamClaimBody; response: StreamClaimed };
+  'POST /streams/v1/cycle': { body: StreamCycleBody; response: StreamCycleResult };
+  'POST /api/v1/kv': { body: KvBody; response: KvResponse };
+  'GET /api/v1/kv/:ns/:key': { response: KvPathResponse };
+  'PUT /api/v1/kv/:ns/:key': { body: KvPutBody; response: KvPathResponse };
+  'DELETE /api/v1/kv/:ns/:key': { body?: KvDeleteBody | undefined; response: KvPathResponse };
+  'GET /api/v1/resources/kv/namespaces': { response: KvNamespaces };
+  'POST /api/v1/resources/kv/list': { body: KvListBody; response: KvPage };
+  'GET /api/v1/system/kv-timers': { response: StateSwitches };
+  'POST /api/v1/system/kv-timers': { body: SwitchesBody; response: StateSwitches };
+  'POST /api/v1/locks': { body: LocksBody; response: LocksResponse };
+  'POST /api/v1/ephemeral/push': { body: EphemeralPushBody; response: EphemeralPushAnswer };
+  'GET /api/v1/ephemeral/pop': {
+    query:
+      | 'queue'
+      | 'partition'
+      | 'group'
+      | 'batch'
+      | 'wait'
+      | 'timeout'
+      | 'commitOnDelivery'
+      | 'autoAck';
+    response: EphemeralPopAnswer;
+  };
+  'POST /api/v1/ephemeral/ack': { body: EphemeralAckBody; response: EphemeralAckAnswer };
+  'POST /api/v1/ephemeral/configure': {
+    body: EphemeralConfigureBody;
+    response: EphemeralConfigureAnswer;
+  };
+  'POST /api/v1/ephemeral/reset': {
+    query: 'allNodes';
+    body: EphemeralResetBody;
+    response: EphemeralReset;
+  };
+  'DELETE /api/v1/ephemeral/queue/:queue': { response: EphemeralDeleteAnswer };
+  'GET /api/v1/ephemeral/queues': {
+    query: 'allNodes' | 'ownOptions';
+    response: EphemeralQueueList;
+  };
+  'GET /api/v1/ephemeral/queues/:queue/depth': {
+    query: 'allNodes' | 'group';
+    response: EphemeralDepth;
+  };
+  'GET /api/v1/system/ephemeral': { response: EphemeralSwitch };
+  'POST /api/v1/system/ephemeral': { body: MaintenanceBody; response: EphemeralSwitch };
+  'POST /api/v1/ephemeral/_adopt': { response: Error };
+  'POST /api/v1/ephemeral/_leaving': { response: Error };
+  'GET /api/v1/ephemeral/_ready': { response: Error };
+  'GET /api/v1/system/maintenance': { response: MaintenanceAnswer };
+  'POST /api/v1/system/maintenance': { body: MaintenanceBody; response: MaintenanceAnswer };
+  'GET /api/v1/system/maintenance/pop': { response: PopMaintenanceAnswer };
+  'POST /api/v1/system/maintenance/pop': { body: MaintenanceBody; response: PopMaintenanceAnswer };
+  'POST /api/v1/resources/quota': { body: QuotaBody; response: QuotaAnswer };
+  'GET /api/v1/resources/quota': { query: 'tenant'; response: TenantAnswer };
+  'POST /api/v1/system/quota': { body: QuotaBody; response: QuotaAnswer };
+  'POST /api/v1/system/quotas': { body: QuotaBody; response: QuotaAnswer };
+  'GET /api/v1/system/tenants': { query: 'limit' | 'offset'; response: TenantList };
+  'DELETE /api/v1/resources/tenant': { query: 'tenant'; response: TenantDeletedAnswer };
+  'GET /api/v1/resources/state-budget': { response: StateBudget };
+  'POST /api/v1/tokens': { body: TokenBody; response: ClientToken };
+  'POST /api/cp/keys': { body: KeyBody; response: KeyCreated };
+  'GET /api/cp/keys': { response: KeyList };
+  'PUT /api/cp/keys/:keyId/policy': { body: KeyPolicyBody; response: KeyChanged };
+  'POST /api/cp/keys/:keyId/rotate': { body: RotateKeyBody; response: KeyChanged };
+  'DELETE /api/cp/keys/:keyId': { response: KeyRevoked };
+  'POST /api/cp/keys/:keyId/blocks': { body: BlockBody; response: KeyChanged };
+  'DELETE /api/cp/keys/:keyId/blocks/:sub': { response: Unblocked };
+  'GET /api/cp/clusters/:tenant/blocks': { response: BlockList };
+  'GET /api/v1/status/members': { response: ClusterMembers };
+  'GET /status': { response: ProcessStatus };
+  'GET /api/v1/status/buffers': { response: BufferStatus };
+  'GET /api/v1/system/shared-state': { response: SharedState };
+  'GET /api/v1/status': {
+    query: 'from' | 'to' | 'queue' | 'namespace' | 'task';
+    response: StatusSummary;
+  };
+  'GET /api/v1/status/queues': {
+    query:
+      'namespace' | 'task' | 'search' | 'limit' | 'offset' | 'sort' | 'order' | 'totals' | 'stats';
+    response: QueueListing;
+  };
+  'GET /api/v1/status/queues/:queue': { query: 'limit' | 'offset'; response: QueueStatus };
+  'GET /api/v1/status/analytics': {
+    query: 'from' | 'to' | 'queue' | 'namespace' | 'task';
+    response: StatusAnalytics;
+  };
+  'GET /api/v1/analytics/history': {
+    query: 'queue' | 'namespace' | 'task' | 'rangeSeconds' | 'stepSeconds';
+    response: History;
+  };
+  'GET /api/v1/analytics/queue-rates': {
+    query: 'queue' | 'namespace' | 'task' | 'rangeSeconds';
+    response: QueueRates;
+  };
+  'GET /api/v1/analytics/consumers': {
+    query: 'queue' | 'group' | 'search' | 'limit' | 'offset';
+    response: ConsumerList;
+  };
+  'GET /api/v1/analytics/queue-ops': {
+    query: 'from' | 'to' | 'queue' | 'namespace' | 'task';
+    response: QueueOps;
+  };
+  'GET /api/v1/analytics/queue-lag': {
+    query: 'from' | 'to' | 'queue' | 'namespace' | 'task';
+    response: QueueLag[];
+  };
+  'GET /api/v1/analytics/dlq-signatures': {
+    query: 'queue' | 'consumerGroup' | 'limit';
+    response: DlqSignatures;
+  };
+  'GET /api/v1/analytics/system-metrics': {
+    query: 'from' | 'to' | 'hostname' | 'workerId';
+    response: SystemMetrics;
+  };
+  'GET /api/v1/analytics/worker-metrics': {
+    query: 'from' | 'to' | 'hostname' | 'workerId';
+    response: WorkerMetrics;
+  };
+  'GET /api/v1/system/raft/membership': { response: MembershipAnswer };
+  'POST /api/v1/system/raft/membership/learners': {
+    query: 'timeoutMs';
+    body: LearnerBody;
+    response: ChangedMembership;
+  };
+  'POST /api/v1/system/raft/membership/promote': {
+    query: 'timeoutMs' | 'force';
+    body: PromoteBody;
+    response: ChangedMembership;
+  };
+  'PUT /api/v1/system/raft/membership/voters': {
+    query: 'timeoutMs' | 'force';
+    body: VotersBody;
+    response: ChangedMembership;
+  };
+  'DELETE /api/v1/system/raft/membership/members/:nodeId': {
+    query: 'timeoutMs';
+    response: ChangedMembership;
+  };
+  'POST /api/v1/system/raft/transfer': {
+    query: 'timeoutMs';
+    body?: TransferBody | undefined;
+    response: TransferAnswer;
+  };
+  'POST /api/v1/system/clock/reset': { response: ClockReset };
+  'GET /api/v1/raft/status': { response: RaftStatusAnswer };
+  'GET /api/v1/raft/members': { response: RaftMembersAnswer };
+  'GET /api/v1/raft/liveness': { response: RaftLivenessAnswer };
+  'GET /api/v1/system/log-holds': { response: LogHoldList };
+  'DELETE /api/v1/system/log-holds/:hold': { response: RemovedLogHold };
+  'GET /api/v1/system/link': { response: LinkStatus };
+  'POST /api/v1/system/link/promote': { query: 'force'; response: LinkStatus };
+  'POST /api/v1/system/link/fence': { query: 'successors'; response: LinkStatus };
+  'DELETE /api/v1/system/link/fence': { query: 'force'; response: LinkStatus };
+  'GET /auth/me': { response: Caller };
+  'GET /health': { response: Health };
+  'GET /health/writable': { response: Health };
+  'GET /health/live': { response: Liveness };
+  'GET /api/v1/capabilities': { response: Capabilities };
+  'GET /metrics': { response: MetricsSummary };
+}
 
 /** The caller as the broker identifies it. */
 export interface Caller {
@@ -155,7 +577,7 @@ export interface Explanation {
     heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
     /** Slots: leased partitions, or in pop mode leased messages. */
     concurrency: number | null;
-    rate: { count: number; perMs: number; burst: number } | null;
+    rate: Rate | null;
     weight: number;
     hasOverride: boolean;
     pause: {
@@ -166,7 +588,7 @@ export interface Explanation {
       until: string | null;
     } | null;
     /** Up to 20. */
-    holders: { queue: string; group: string | null; partition: string; slots: number }[];
+    holders: SlotHolder[];
     name: string;
   };
   /** Ordered groups: the lease, kept after it expired until the next pop or ack. */
@@ -237,8 +659,8 @@ export type FlowControl = {
   /** Null for the queue itself. */
   group: string | null;
   pause: Pause | null;
-  rate: { count: number; perMs: number; burst: number } | null;
-  partitionRate: { count: number; perMs: number; burst: number } | null;
+  rate: Rate | null;
+  partitionRate: Rate | null;
   maxInFlight: number | null;
   /** Messages that count against `maxInFlight`. */
   inFlight: number;
@@ -257,8 +679,8 @@ export type FlowControlChange = {
   /** Null for the queue itself. */
   group: string | null;
   pause: Pause | null;
-  rate: { count: number; perMs: number; burst: number } | null;
-  partitionRate: { count: number; perMs: number; burst: number } | null;
+  rate: Rate | null;
+  partitionRate: Rate | null;
   maxInFlight: number | null;
   /** Messages that count against `maxInFlight`. */
   inFlight: number;
@@ -271,7 +693,7 @@ export type FlowControlList = {
   items: FlowControl[];
   truncated: boolean;
   /** Only if there are any. */
-  partitions?: { queue: string; group: string; partition: string; pause: Pause }[];
+  partitions?: PausedPartition[];
 };
 
 export type FeedEntry = {
@@ -794,12 +1216,12 @@ export type Pool = {
   perKey: {
     /** Slots: leased partitions, or in pop mode leased messages. */
     concurrency: number | null;
-    rate: { count: number; perMs: number; burst: number } | null;
+    rate: Rate | null;
   };
   total: {
     /** Slots: leased partitions, or in pop mode leased messages. */
     concurrency: number | null;
-    rate: { count: number; perMs: number; burst: number } | null;
+    rate: Rate | null;
   };
 };
 
@@ -815,7 +1237,7 @@ export type PoolKey = {
   heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
   /** Slots: leased partitions, or in pop mode leased messages. */
   concurrency: number | null;
-  rate: { count: number; perMs: number; burst: number } | null;
+  rate: Rate | null;
   weight: number;
   hasOverride: boolean;
   pause: {
@@ -838,7 +1260,7 @@ export type PoolKeyDetail = {
   heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
   /** Slots: leased partitions, or in pop mode leased messages. */
   concurrency: number | null;
-  rate: { count: number; perMs: number; burst: number } | null;
+  rate: Rate | null;
   weight: number;
   hasOverride: boolean;
   pause: {
@@ -849,7 +1271,7 @@ export type PoolKeyDetail = {
     until: string | null;
   } | null;
   /** Up to 20. */
-  holders: { queue: string; group: string | null; partition: string; slots: number }[];
+  holders: SlotHolder[];
 };
 
 export type PoolKeyList = {
@@ -890,7 +1312,7 @@ export type PoolOverrideList = {
     key: string;
     /** Slots: leased partitions, or in pop mode leased messages. */
     concurrency: number | null;
-    rate: { count: number; perMs: number; burst: number } | null;
+    rate: Rate | null;
     weight: number | null;
   }[];
   /** The `after` of the next page; absent on the last. */
@@ -927,22 +1349,7 @@ export type EraseResult = {
 };
 
 /** The queues that hold anything under a partition name. */
-export type FoundEntity = {
-  name: string;
-  queues: {
-    queue: string;
-    /** Stored messages, whether or not they were consumed. */
-    messages: number;
-    deadLetters: number;
-    /** Pending timers and delayed messages. */
-    timers: number;
-    /** Keys of stream state. */
-    streamKeys: number;
-    /** Trace events. */
-    traces: number;
-  }[];
-  truncated: boolean;
-};
+export type FoundEntity = { name: string; queues: EntityPart[]; truncated: boolean };
 
 /** The partition’s own pause after the request. Its group or queue may have another. */
 export type PartitionPauseChange = {
@@ -1851,22 +2258,7 @@ export type EphemeralQueueList = {
       windowBuffer: { ms: number; count: number } | null;
     };
     /** The options that were declared; only if asked for. */
-    ownOptions?: {
-      /** Payload bytes; default 16 MiB. */
-      maxBytes?: number;
-      /** Messages; default 10000. */
-      maxLength?: number;
-      /** When full; default `reject`. */
-      policy?: 'reject' | 'dropOldest';
-      /** Older messages are dropped; default 0: never. */
-      ttlSeconds?: number;
-      /** Seconds until an unacknowledged message is redelivered; default 30. */
-      leaseSeconds?: number;
-      /** Maximum number of redeliveries; default 5. */
-      retryLimit?: number;
-      /** Holds a long poll until `count` messages are ready, for at most `ms` milliseconds; default: off. */
-      windowBuffer?: { ms: number; count: number };
-    };
+    ownOptions?: EphemeralOptions;
   }[];
   count: number;
   /**
@@ -1931,37 +2323,7 @@ export type Health = {
   version: string;
 };
 
-export type TenantList = {
-  tenants: {
-    kind: 'durable';
-    enabled: boolean;
-    maxQueues: number | null;
-    maxBytes: number | null;
-    maxMessagesPerSecond: number | null;
-    tenant: string;
-    usage: { queues: number; bytes: number };
-    kv?: {
-      kind: 'kv';
-      enabled: boolean;
-      maxRows: number | null;
-      maxBytes: number | null;
-      maxTimers: number | null;
-      maxTimerHorizonSeconds: number | null;
-      maxReadsPerSecond: number | null;
-      maxWritesPerSecond: number | null;
-      usage: { rows: number; bytes: number; timers: number };
-    };
-    streams?: {
-      kind: 'streams';
-      enabled: boolean;
-      maxQueries: number | null;
-      usage: { queries: number };
-    };
-  }[];
-  total: number;
-  limit: number;
-  offset: number;
-};
+export type TenantList = { tenants: TenantAnswer[]; total: number; limit: number; offset: number };
 
 export type MessageDetail = {
   id: string;
@@ -2135,4 +2497,2495 @@ export type QueueRow = {
   partitionsWithLag?: number;
   /** With `totals=true`: groups that read the queue. */
   groups: number;
+};
+
+type ExtendAnswer = {
+  /** As given in the path. */
+  leaseId: string;
+  success: boolean;
+  /** Number of partitions whose lease was extended. */
+  renewed: number;
+  newExpiresAt: string | null;
+  expiresAt: string | null;
+  lease_expires_at: string | null;
+  /** Only when the lease id is a receipt. */
+  code?: string;
+};
+
+type CheckResult = {
+  valid: true;
+  /** The normal form of `where`. */
+  where?: string;
+  /** Only for `configure`. */
+  queueExists?: boolean;
+};
+
+type KafkaConfigsResult = { configured: true };
+
+type QueueListing =
+  | QueueList
+  | {
+      queues: { id: string; name: string; queue: string; partitions: number; createdAt: string }[];
+      stats: 'lanes';
+    };
+
+type DeleteQueueAnswer =
+  | { deleted: true; existed: true; queue: string }
+  | { deleted: false; existed: false; queue: string; message: string };
+
+type QueueDepth = {
+  queue: string;
+  group: string | null;
+  pending: number;
+  processing: number;
+  ready: number;
+  partitionsPending: number;
+  partitionsReady: number;
+  conflation: boolean;
+  filtered?: true;
+  where?: string;
+  /** Expected deliveries; with conflation, the number of partitions. */
+  effectivePending: number;
+  effectiveReady: number;
+  partitions: { partition: string; pending: number; processing: number; ready: number }[];
+  /** Total number of partitions, when the page does not show them all. */
+  partitionCount?: number;
+};
+
+type QueueSizes = { queue: string; partitions: Record<string, number> };
+
+type NamespaceList = {
+  namespaces: {
+    namespace: string;
+    queues: number;
+    partitions: number;
+    messages: {
+      total: number;
+      pending: number;
+      /** `pending` may be too low. That of each group is exact. */
+      pendingIsLowerBound?: true;
+    };
+  }[];
+};
+
+type TaskList = {
+  tasks: {
+    task: string;
+    queues: number;
+    partitions: number;
+    messages: {
+      total: number;
+      pending: number;
+      /** `pending` may be too low. That of each group is exact. */
+      pendingIsLowerBound?: true;
+    };
+  }[];
+};
+
+type BusiestPartitions = {
+  partitions: {
+    queue: string;
+    partition: string;
+    /** Id of a partition. A re-created partition gets a new id. */
+    id: string;
+    /** Id of a partition. A re-created partition gets a new id. */
+    partitionId: string;
+    pending: number;
+    processing: number;
+    lagSeconds: number | null;
+  }[];
+};
+
+type RefreshAnswer = { success: true; refreshed: false; engine: 'raft' };
+
+type DeadLetterList = {
+  messages: DeadLetterFields[];
+  /** Total number of matches across all pages. */
+  total: number;
+  pagination: { limit: number; offset: number };
+};
+
+type PurgeAnswer = { success: true; queue: string; consumerGroup: string | null; deleted: number };
+
+type ReplayAnswer = {
+  success: true;
+  result: 'moved' | 'duplicate';
+  queue: string;
+  partition: string;
+  consumerGroup: string;
+  dlqId: string;
+  originalTransactionId: string;
+  replayedAs: {
+    index: 0;
+    message_id: string;
+    transaction_id: string;
+    queueName: string;
+    status: 'queued' | 'duplicate';
+    /** Position in the partition, starting at 0. */
+    offset: number;
+  };
+  dlqRowRemoved: boolean;
+};
+
+type DeletedMessage = {
+  success: true;
+  /** As given in the path. */
+  partitionId: string;
+  transactionId: string;
+  deleted: number;
+};
+
+type DeadLetterSearchStep = {
+  messages: DeadLetterFields[];
+  /** The `cursor` of the next step; null after the last. A step may find nothing. */
+  next: string | null;
+};
+
+type DeadLetterCountStep = {
+  count: number;
+  /** The `cursor` of the next step; null after the last. A step may find nothing. */
+  next: string | null;
+  /** A first `cursor` that leaves out what fails after the count began. */
+  start: string;
+};
+
+type DeadLetterRedriveStep = {
+  moved: number;
+  /** Dead letters that were kept because their copy exists already. */
+  duplicates: number;
+  /** The `cursor` of the next step; null after the last. A step may find nothing. */
+  next: string | null;
+};
+
+type DeadLetterPurgeStep = {
+  deleted: number;
+  /** The `cursor` of the next step; null after the last. A step may find nothing. */
+  next: string | null;
+};
+
+type GroupList = GroupRow[];
+
+type GroupDetail = Record<
+  string,
+  {
+    conflation: boolean;
+    kind: 'queen';
+    partitions: {
+      partition: string;
+      /** Id of the active lease; workers have no names. */
+      workerId: string | null;
+      lastConsumedAt: null;
+      totalConsumed: number;
+      offsetLag: number;
+      timeLagSeconds: number;
+      leaseActive: boolean;
+    }[];
+  }
+>;
+
+type DeletedGroup = {
+  success: true;
+  consumerGroup: string;
+  queueName: string | null;
+  deletedPartitions: number;
+  metadataDeleted: boolean;
+  queues: string[];
+};
+
+type LaggingList = {
+  consumer_group: string;
+  queue_name: string;
+  partition_name: string;
+  /** Id of a partition. A re-created partition gets a new id. */
+  partition_id: string;
+  worker_id: string | null;
+  kind: 'queen';
+  offset_lag: number;
+  time_lag_seconds: number;
+  lag_hours: number;
+  oldest_unconsumed_at: string;
+  last_consumed_at: null;
+}[];
+
+type PositionsAnswer = {
+  consumerGroup: string;
+  entries: {
+    queue: string;
+    partition: string;
+    offset: number | null;
+    /** Present only when `offset` is not null. */
+    metadata?: string;
+  }[];
+};
+
+type SubscriptionAnswer = {
+  success: true;
+  consumerGroup: string;
+  newTimestamp?: string;
+  rowsUpdated?: number;
+  /** This field and `where` replace the two before for a filter. */
+  queueName?: string;
+  where?: 'set';
+};
+
+type SeekAnswer = {
+  success: true;
+  consumerGroup: string;
+  queueName: string;
+  partitionName: string | null;
+  seekToEnd: boolean;
+  targetTimestamp: string | null;
+  partitionsUpdated: number;
+  updated: true;
+  /** Pop mode: deliveries whose receipts are no longer valid. */
+  revoked?: number;
+  /** Pop mode: messages that were acknowledged out of order. Those after the target are delivered again. */
+  clearedSettled?: number;
+};
+
+type InFlightAnswer = {
+  success: true;
+  mode: 'ordered' | 'pop';
+  totals: {
+    leased: number;
+    waiting: number;
+    /** Acknowledged messages that follow an unacknowledged one. */
+    holes: number;
+    partitions: number;
+    latestDeadline: string | null;
+  };
+  oldestUnsettledAgeMs: number;
+  /** What unsettled messages keep from retention in all partitions, if anything. */
+  retentionHolds?: {
+    bytes: number;
+    /** An unsettled message that was first delivered more than `completedRetentionSeconds` ago. */
+    largest: {
+      partition: string;
+      offset: number;
+      /** The settled messages after it, which stay until it is settled. */
+      messages: number;
+      /** Their size, estimated from the mean of the partition. */
+      bytes: number;
+    };
+  };
+  /** The number of partitions in which a cap holds messages back, and one of them. */
+  capped?: {
+    partitions: number;
+    partition: string;
+    /** Pop mode: the cap that keeps messages of the partition from being delivered. */
+    cap: {
+      /** The setting: `maxInFlight`, `maxUnsettled` or `POP_MAX_ENTRIES`. */
+      name: string;
+      /** Whose messages count: `partition`, `group`, `queue`, `tenant` or `cluster`. */
+      scope: string;
+      /** How many messages that scope may hold now. */
+      limit: number;
+      /** The cap and its cure as a sentence. Its wording may change. */
+      explanation: string;
+    };
+  };
+  items: {
+    partition: string;
+    /** Id of a partition. A re-created partition gets a new id. */
+    partitionId: string;
+    transactionId: string;
+    offset: number;
+    state: 'leased' | 'waiting' | 'ready';
+    deliveryAttempt: number;
+    failureCount: number;
+    /** Hash of the `workerId`. */
+    worker: string | null;
+    deliveredAt: string;
+    visibleAt: string;
+    lastError: string | null;
+  }[];
+  /** Pass as `after` to get the next page. */
+  next: string | null;
+};
+
+type ReclaimAnswer = { success: true; released: number };
+
+type RenewAnswer = {
+  success: true;
+  results: {
+    index: number;
+    success: boolean;
+    code: string;
+    error?: string;
+    /** Replaces the receipt that was sent. */
+    receipt?: string;
+    previousReceipt: string;
+    visibleAt?: string;
+    remainingMs?: number;
+    /** The receipt was already renewed; nothing changed. */
+    replayed?: boolean;
+    capped?: boolean;
+  }[];
+};
+
+type ReceiptKeyAnswer = {
+  success: true;
+  keyId: number;
+  /** Number of keys whose receipts are accepted. */
+  keys: number;
+};
+
+type PoolChange = { changed: boolean; pool: Pool };
+
+type PoolDeletion = {
+  /** False if there was none. */
+  deleted: boolean;
+};
+
+type PoolKeyChange = { changed: boolean };
+
+type MessageList = {
+  messages: FoundMessageFields[];
+  /** Number of rows on this page. */
+  total: number;
+  pagination: { limit: number; offset: number };
+  mode: {
+    hasQueueMode: boolean;
+    busGroupsCount: number;
+    type: 'none' | 'queue' | 'bus' | 'hybrid';
+  };
+};
+
+/** The matches of one step of a search for messages. */
+type FoundMessages = {
+  messages: FoundMessageFields[];
+  /** Messages that this step read. */
+  scanned: number;
+  /** Those of them whose payload was not searched: it is larger than 1 MiB, or the node lacks its key. */
+  skipped: number;
+  /** The `cursor` of the next step; null at the end. */
+  next: string | null;
+};
+
+type TraceRecorded = { success: true; traceId: string };
+
+type FetchAnswer = {
+  entries: {
+    queue: string;
+    partition: string;
+    records: FetchedRecordFields[];
+    /** The offset of the next message to be appended. */
+    highWatermark: number;
+    /** The oldest retained offset. */
+    logStartOffset: number;
+    error?: 'UNKNOWN_TOPIC_OR_PARTITION' | 'OFFSET_OUT_OF_RANGE';
+  }[];
+};
+
+type OffsetsAnswer = {
+  entries: {
+    queue: string;
+    partition: string;
+    offset: number | null;
+    ts: string | null;
+    highWatermark: number;
+    logStartOffset: number;
+    error?: 'UNKNOWN_TOPIC_OR_PARTITION' | 'OFFSET_OUT_OF_RANGE';
+  }[];
+};
+
+type ChangedAnswer = {
+  /** The response covers everything appended up to this time. */
+  safeTime: string;
+  safeTimeDegraded: false;
+  entries: (
+    | {
+        queue: string;
+        partitions: ChangedPartition[];
+        /** Pass as `after` to get the next page. Null on the last page. */
+        next: string | null;
+      }
+    | { queue: string; error: 'UNKNOWN_TOPIC_OR_PARTITION' | 'BAD_CURSOR' }
+  )[];
+};
+
+type SubmittedJobs = {
+  jobs: ({ id: string; created: boolean } | { error: string; code: string })[];
+};
+
+type JobList = {
+  jobs: JobDetail[];
+  /** The `after` of the next page; absent on the last. */
+  next?: string;
+};
+
+type RemovedJobs = {
+  removed: number;
+  /** The records that match, but that a dependent job or a worker still needs. */
+  kept: number;
+};
+
+type JobTotals = {
+  counts: {
+    waiting: number;
+    running: number;
+    completed: number;
+    failed: number;
+    cancelled: number;
+    purged: number;
+    expired: number;
+    erased: number;
+    removed: number;
+  };
+  /** The `running` jobs whose lease has expired. */
+  leaseExpired: number;
+};
+
+type JobsById = { jobs: JobDetail[]; missing: string[] };
+
+/** The record of a job. */
+type JobDetail = {
+  id: string;
+  state:
+    | 'waiting'
+    | 'running'
+    | 'completed'
+    | 'failed'
+    | 'cancelled'
+    | 'purged'
+    | 'expired'
+    | 'erased'
+    | 'removed';
+  queue: string;
+  partition: string;
+  group?: string;
+  key?: string;
+  /** Its deliveries, without those that were given back. */
+  attempts: number;
+  submittedAt: string;
+  updatedAt: string;
+  /** Its latest delivery. */
+  startedAt?: string;
+  finishedAt?: string;
+  /** The end of its delay. */
+  dueAt?: string;
+  dependsOn?: string[];
+  waitingFor?: 'delay' | 'dependencies' | 'children' | 'result';
+  /** It is `running`, but its lease has expired, so the next pop may deliver it again. */
+  leaseExpired?: boolean;
+  /** How many steps it has ended by waiting for children. */
+  step?: number;
+  /** The children of its latest step. One whose record is gone is in no state. */
+  children?: {
+    total: number;
+    waiting: number;
+    running: number;
+    completed: number;
+    failed: number;
+    cancelled: number;
+    purged: number;
+    expired: number;
+    erased: number;
+    removed: number;
+    leaseExpired?: number;
+  };
+  /** The job that has submitted it as a child. */
+  parent?: string;
+  /** The step of the parent that has submitted it. */
+  parentStep?: number;
+  /** It has failed only because such a job did not complete. */
+  failedWith?: 'dependency' | 'child';
+  /** It has failed, and a dependent job or a parent has waited for it. */
+  hasDependents?: boolean;
+  /** Its worker acked it, and then sent no result in time. */
+  resultLost?: boolean;
+  /** In a list: this node cannot decrypt its progress, result and error. */
+  unreadable?: boolean;
+  /** Why its latest attempt failed, or the cause of its end. */
+  error?: string;
+  errorStack?: string;
+  /** The result of a job: any JSON value, as large as a message. */
+  result?: unknown;
+  /** The progress of a job: any JSON value of at most 1 KiB. */
+  progress?: unknown;
+  /** With `payload=true`, while its message is kept. */
+  payload?: unknown;
+  /** Absent when the message has none. */
+  headers?: Record<string, string>;
+};
+
+type JobResults = {
+  results: unknown[];
+  /** The `state` of the previous step. */
+  stepState?: unknown;
+  /** After `onFailure: "continue"`: one for each result, and null for a completed child. */
+  errors?: ({
+    id: string;
+    state:
+      | 'waiting'
+      | 'running'
+      | 'completed'
+      | 'failed'
+      | 'cancelled'
+      | 'purged'
+      | 'expired'
+      | 'erased'
+      | 'removed';
+    error?: string;
+    errorStack?: string;
+  } | null)[];
+  /** The step that gets these results; absent for step 0. */
+  step?: number;
+  /** The `from` of the next page; absent on the last. */
+  next?: number;
+};
+
+type CancelledJob = { cancelled: boolean; job: JobDetail };
+
+type RetriedJob = { retried: boolean; job: JobDetail };
+
+type ChangedJob = {
+  state:
+    | 'waiting'
+    | 'running'
+    | 'completed'
+    | 'failed'
+    | 'cancelled'
+    | 'purged'
+    | 'expired'
+    | 'erased'
+    | 'removed';
+};
+
+type SubmittedChildren = { children: { id: string; created: boolean }[] };
+
+type TimersAnswer = { results: TimerResult[] };
+
+type TimerListAnswer = TimerPage | { count: number };
+
+type TimerAnswer =
+  | {
+      queue: string;
+      timerKey: string;
+      partition: string;
+      deliverAt: string;
+      txn: string;
+      messageId: string;
+      /** Absent when the message has none. */
+      headers?: Record<string, string>;
+      /** Payloads are decompressed when they are scheduled. */
+      payloadZstd: false;
+      /** Whether the payload is encrypted at rest. */
+      encrypted: boolean;
+      producerSub: string | null;
+      /** Failed attempts to fire. */
+      attempts: number;
+      /** The cause of the last failed attempt. */
+      lastError: string | null;
+      claimed: false;
+      createdAt: string;
+      /** When it was last scheduled. */
+      updatedAt: string;
+      found: true;
+      /** The JSON of the message, decrypted, in base64. */
+      payload: string;
+    }
+  | { found: false };
+
+type StreamRegistered = {
+  success: true;
+  query_id: string;
+  name: string;
+  config_hash: string;
+  fresh: boolean;
+  reset: boolean;
+};
+
+type StreamQueryList = { queries: StreamQuery[] };
+
+type StreamDeleted = { success: true; deleted: boolean };
+
+type StreamClaimed = {
+  success: true;
+  lease_id: string;
+  lease_seconds: number;
+  /** The broker's clock, in milliseconds since the epoch. */
+  now_ms: number;
+  partitions: {
+    partition_id: string;
+    partition: string | null;
+    status: 'claimed' | 'busy' | 'backlog' | 'missing';
+    lease_expires_at?: string;
+  }[];
+};
+
+type StreamCycleResult =
+  | {
+      success: true;
+      query_id: string;
+      /** Id of a partition. A re-created partition gets a new id. */
+      partition_id: string;
+      queueName: string;
+      state_ops_applied: number;
+      push_results: {
+        queueName: string;
+        messageId: string;
+        transactionId: string;
+        status: 'created' | 'duplicate';
+      }[];
+      ack_result: { success: true; count: number; lease_released: boolean; dlq: boolean } | null;
+    }
+  | StreamCycleFailed;
+
+type KvResponse = { results: KvResult[] } | KvPrecondition;
+
+type KvPathResponse = KvResult | KvPrecondition;
+
+type KvNamespaces = {
+  namespaces: { namespace: string; keys: number }[];
+  /** There are more than 10,000. */
+  truncated: boolean;
+};
+
+type KvPage = { rows: KvRowFields[]; truncated: boolean; nextAfter: string | null };
+
+type LocksResponse = { results: LockResult[] };
+
+type EphemeralPushAnswer = { pushed: number };
+
+type EphemeralPopAnswer = {
+  queue: string;
+  messages: {
+    /** Opaque id, used to acknowledge the message. */
+    id: string;
+    partition: string;
+    /** Any JSON value, byte for byte as pushed. */
+    payload: unknown;
+    /** Earlier deliveries to this group that were not completed. */
+    attempts: number;
+  }[];
+};
+
+type EphemeralAckAnswer = {
+  results: {
+    id: string;
+    /**
+     * `acked`: the message will not be delivered again (a failed one was dropped). `redelivered`: it is
+     * available again immediately. `stale`: the id was issued by another node start. `unknown`: the group
+     * holds no lease on it.
+     */
+    outcome: 'acked' | 'redelivered' | 'stale' | 'unknown';
+  }[];
+};
+
+type EphemeralConfigureAnswer = { queue: string; options: EphemeralOptions; declared: true };
+
+type EphemeralDeleteAnswer = {
+  queue: string;
+  /** Whether the queue existed. */
+  deleted: boolean;
+  /** Whether the queue was declared. */
+  declared: boolean;
+};
+
+type EphemeralSwitch = {
+  ephemeralEnabled: boolean;
+  /** Every node applies the change. Only in responses to changes. */
+  mirrored?: true;
+};
+
+type Error = {
+  /** What was wrong, and what to send instead. */
+  error: string;
+  /** Stable error code. Match on this, not on the text. */
+  code:
+    | 'bad_body'
+    | 'bad_request'
+    | 'encryption_required'
+    | 'encryption_key_missing'
+    | 'ephemeral_bad_request'
+    | 'kv_bad_request'
+    | 'locks_bad_request'
+    | 'timers_bad_request'
+    | 'bad_where'
+    | 'where_mismatch'
+    | 'queue_not_found'
+    | 'source_not_found'
+    | 'bad_source'
+    | 'route_loop'
+    | 'too_many_sources'
+    | 'too_many_readers'
+    | 'reading_queue'
+    | 'not_supported'
+    | 'invalid_request'
+    | 'unauthorized'
+    | 'ephemeral_quota_exceeded'
+    | 'forbidden'
+    | 'scope_denied'
+    | 'scope_invalid'
+    | 'client_blocked'
+    | 'internal_only'
+    | 'feature_gated'
+    | 'quota_exceeded'
+    | 'storage_quota_exceeded'
+    | 'timer_horizon_exceeded'
+    | 'ephemeral_queue_not_found'
+    | 'kafka_group_not_found'
+    | 'schedule_not_found'
+    | 'job_not_found'
+    | 'pool_not_found'
+    | 'key_unknown'
+    | 'no_such_route'
+    | 'method_not_allowed'
+    | 'link_conflict'
+    | 'feed_reset'
+    | 'job_not_held'
+    | 'has_readers'
+    | 'has_copies'
+    | 'key_ambiguous'
+    | 'body_too_large'
+    | 'name_too_long'
+    | 'payload_too_large'
+    | 'too_large'
+    | 'unsupported_encoding'
+    | 'overloaded'
+    | 'queue_full'
+    | 'rate_limited'
+    | 'client_rate_limited'
+    | 'internal'
+    | 'result_not_kept'
+    | 'retry'
+    | 'no_leader'
+    | 'timeout'
+    | 'outcome_unknown'
+    | 'maintenance'
+    | 'standby'
+    | 'cluster_version'
+    | 'jwks_unavailable'
+    | 'not_configured'
+    | 'shutting_down'
+    | 'ephemeral_disabled'
+    | 'timers_disabled'
+    | 'kv_disabled'
+    | 'ephemeral_unavailable'
+    | 'owner_moved'
+    | 'ephemeral_forward_failed'
+    | 'encryption_key_mismatch'
+    | 'storage_full'
+    | 'state_full';
+  /** Of KV, locks and timers: the rule that was broken. */
+  reason?: string;
+  /** With 401, 403 or a `reason`: what to send instead. */
+  detail?: string;
+  /** The leader’s address, when relevant. */
+  leader?: string;
+};
+
+type MaintenanceAnswer = {
+  /** Pushes are rejected with 503. */
+  maintenanceMode: boolean;
+  /** Pops deliver nothing. */
+  popMaintenanceMode: boolean;
+  bufferedMessages: number;
+  bufferHealthy: boolean;
+  /** Every node applies the change. Only in responses to changes. */
+  mirrored?: true;
+};
+
+type PopMaintenanceAnswer = {
+  popMaintenanceMode: boolean;
+  message: string;
+  /** Every node applies the change. Only in responses to changes. */
+  mirrored?: true;
+};
+
+type QuotaAnswer =
+  | {
+      kind: 'durable';
+      enabled: boolean;
+      maxQueues: number | null;
+      maxBytes: number | null;
+      maxMessagesPerSecond: number | null;
+      success: true;
+      tenant: string;
+    }
+  | {
+      kind: 'kv';
+      enabled: boolean;
+      maxRows: number | null;
+      maxBytes: number | null;
+      maxTimers: number | null;
+      maxTimerHorizonSeconds: number | null;
+      maxReadsPerSecond: number | null;
+      maxWritesPerSecond: number | null;
+      success: true;
+      tenant: string;
+    }
+  | { kind: 'streams'; enabled: boolean; maxQueries: number | null; success: true; tenant: string };
+
+type TenantAnswer = {
+  kind: 'durable';
+  enabled: boolean;
+  maxQueues: number | null;
+  maxBytes: number | null;
+  maxMessagesPerSecond: number | null;
+  tenant: string;
+  usage: { queues: number; bytes: number };
+  kv?: {
+    kind: 'kv';
+    enabled: boolean;
+    maxRows: number | null;
+    maxBytes: number | null;
+    maxTimers: number | null;
+    maxTimerHorizonSeconds: number | null;
+    maxReadsPerSecond: number | null;
+    maxWritesPerSecond: number | null;
+    usage: { rows: number; bytes: number; timers: number };
+  };
+  streams?: {
+    kind: 'streams';
+    enabled: boolean;
+    maxQueries: number | null;
+    usage: { queries: number };
+  };
+};
+
+type TenantDeletedAnswer = {
+  success: true;
+  tenant: string;
+  /** Durable queues. */
+  queuesDeleted: number;
+  /** Partitions of those queues. */
+  partitionsDeleted: number;
+  done: true;
+};
+
+type KeyCreated = {
+  id: string;
+  existed: boolean;
+  /** About a grant that is probably too wide. */
+  warning?: string;
+};
+
+type KeyChanged = {
+  ok: true;
+  /** About a grant that is probably too wide. */
+  warning?: string;
+};
+
+type KeyRevoked = { ok: true; already_revoked: boolean };
+
+type Unblocked = { ok: true; existed: boolean };
+
+type ProcessStatus = {
+  status: 'ok';
+  engine: 'raft';
+  nodeId: number;
+  hostname: string;
+  version: string;
+  uptimeSeconds: number;
+};
+
+type BufferStatus = {
+  /** Log entries that are not applied yet. */
+  pending: number;
+  failed: 0;
+  worker: 0;
+  engine: 'raft';
+  spool: false;
+};
+
+type SharedState = {
+  enabled: true;
+  reason: 'raft_state_machine';
+  appliedIndex: number;
+  durableIndex: number;
+  queues: number;
+};
+
+type MembershipAnswer = { engine: 'raft'; membership: Membership };
+
+type ChangedMembership = { ok: true; membership: Membership };
+
+type TransferAnswer = { ok: true; leader: number };
+
+type ClockReset = {
+  before: string;
+  after: string;
+  /** Negative when it was set back; 0 when it was right within a second. */
+  movedMs: number;
+};
+
+type RaftStatusAnswer = {
+  nodeId: number;
+  hostname: string | null;
+  /** `host:port`; empty when it is not known. */
+  raftAddr: string;
+  /** `host:port`; empty when it is not known. */
+  httpAddr: string;
+  role: 'voter' | 'learner' | 'none';
+  state: 'leader' | 'follower' | 'candidate' | 'learner' | 'unreachable';
+  local: boolean;
+  reachable: boolean;
+  leaderId?: number;
+  term?: number;
+  firstLogIndex?: number;
+  lastLogIndex?: number;
+  committedIndex?: number;
+  appliedIndex?: number;
+  durableIndex?: number;
+  quorumAgeMs?: number | null;
+  identityRefused?: boolean;
+  version?: string;
+  /** The highest cluster version that the member reports; null while it is not connected. */
+  supportedVersion: number | null;
+  uptimeSeconds?: number;
+  error: string | null;
+  /** Replication progress of the other members. Only on the leader. */
+  replication: { nodeId: number; matchIndex: number; heartbeatAgeMs: number }[] | null;
+  engine: 'raft';
+  clusterId: string;
+  /** Features up to this version are available. */
+  clusterVersion: number;
+  self: number;
+  voters: number;
+  singleNode: boolean;
+};
+
+type RaftMembersAnswer = {
+  engine: 'raft';
+  clusterId: string;
+  /** Features up to this version are available. */
+  clusterVersion: number;
+  leaderId: number;
+  term: number;
+  self: number;
+  voters: number;
+  members: {
+    nodeId: number;
+    hostname: string | null;
+    /** `host:port`; empty when it is not known. */
+    raftAddr: string;
+    /** `host:port`; empty when it is not known. */
+    httpAddr: string;
+    role: 'voter' | 'learner' | 'none';
+    state: 'leader' | 'follower' | 'candidate' | 'learner' | 'unreachable';
+    local: boolean;
+    reachable: boolean;
+    leaderId?: number;
+    term?: number;
+    firstLogIndex?: number;
+    lastLogIndex?: number;
+    committedIndex?: number;
+    appliedIndex?: number;
+    durableIndex?: number;
+    quorumAgeMs?: number | null;
+    identityRefused?: boolean;
+    version?: string;
+    /** The highest cluster version that the member reports; null while it is not connected. */
+    supportedVersion: number | null;
+    uptimeSeconds?: number;
+    error: string | null;
+    matchIndex: number | null;
+    heartbeatAgeMs: number | null;
+    lagEntries: number | null;
+  }[];
+};
+
+type RaftLivenessAnswer = {
+  engine: 'raft';
+  nodeId: number;
+  leaderId: number;
+  term: number;
+  viewAgeMs: number | null;
+  viewLeaderId: number;
+  members: {
+    nodeId: number;
+    role: 'voter' | 'learner';
+    state: 'leader' | 'follower' | 'learner';
+    /** `host:port`; empty when it is not known. */
+    http: string;
+    /** `host:port`; empty when it is not known. */
+    raft: string;
+    lastAckMs: number | null;
+    matchIndex: number | null;
+    local: boolean;
+  }[];
+};
+
+/** The holds on the log, as one member sees them. */
+type LogHoldList = {
+  nodeId: number;
+  commitIndex: number;
+  holds: {
+    name: string;
+    /** The entries after this one are kept. */
+    afterIndex: number;
+    /** When it last moved or was renewed. On an idle cluster it does neither. */
+    renewedAt: string;
+    /** Whether this member had to give up entries of the hold. */
+    lost: boolean;
+  }[];
+};
+
+/** Whether the log had a hold of this name. */
+type RemovedLogHold = { name: string; removed: boolean };
+
+type Liveness = { status: 'alive' | 'stopped' };
+
+/** What every member of the cluster can do. */
+type Capabilities = {
+  /** As far as this node has applied the log. */
+  clusterVersion: number;
+  /** The features that this cluster version allows. A later one only adds names. */
+  capabilities: string[];
+};
+
+type MetricsSummary = {
+  /** Seconds. */
+  uptime: number;
+  requests: {
+    total: number;
+    /** Per second, over the last five. */
+    rate: number;
+  };
+  messages: {
+    total: number;
+    /** Per second, over the last five. */
+    rate: number;
+  };
+  memory: {
+    rss: number;
+    heapTotal: number;
+    heapUsed: number;
+    external: number;
+    arrayBuffers: number;
+  };
+  /** Microseconds. */
+  cpu: { user: number; system: number };
+  engine: 'raft';
+  raft: RaftView;
+};
+
+/** `count` deliveries in `perMs`, and at most `burst` at once. */
+type Rate = { count: number; perMs: number; burst: number };
+
+/** A partition whose lease or receipts take slots. */
+type SlotHolder = { queue: string; group: string | null; partition: string; slots: number };
+
+/** A partition that is paused for one group. */
+type PausedPartition = { queue: string; group: string; partition: string; pause: Pause };
+
+/** What one queue holds under a partition name. */
+type EntityPart = {
+  queue: string;
+  /** Stored messages, whether or not they were consumed. */
+  messages: number;
+  deadLetters: number;
+  /** Pending timers and delayed messages. */
+  timers: number;
+  /** Keys of stream state. */
+  streamKeys: number;
+  /** Trace events. */
+  traces: number;
+};
+
+type StreamCycleFailed = { success: false; error: string; reason: string };
+
+type KvResult = {
+  index: number;
+  op: 'get' | 'getMany' | 'getPrefix' | 'put' | 'putIfAbsent' | 'delete' | 'incr' | 'check';
+  /** Of `get`. */
+  found?: boolean;
+  /** Of writes and `check`. */
+  applied?: boolean;
+  /** Why it was not applied. `value` and `version` are current. */
+  reason?: 'exists' | 'absent' | 'version' | 'limit' | 'type';
+  key?: string;
+  value?: unknown;
+  /** In the response to a repeated write: the value was too large to be remembered. */
+  valueOmitted?: true;
+  /** Grows with every write of the key, also across deletion and expiry. */
+  version?: number;
+  expiresAt?: string | null;
+  updatedAt?: string;
+  rows?: KvRowFields[];
+  truncated?: boolean;
+  nextAfter?: string | null;
+  /** Of `getMany`. */
+  missing?: string[];
+};
+
+type KvPrecondition = {
+  reason: 'kv_precondition';
+  ok: false;
+  /** The `index` that its result would have had. */
+  failedIndex: number;
+  kvReason: 'exists' | 'absent' | 'version' | 'limit' | 'type';
+  /** The current version; 0 when the key is absent. */
+  version: number;
+  value?: unknown;
+  /** In the response to a repeated write: the value was too large to be remembered. */
+  valueOmitted?: true;
+};
+
+type LockResult = {
+  index: number;
+  op: 'acquire' | 'renew' | 'release' | 'get';
+  name: string;
+  acquired?: boolean;
+  renewed?: boolean;
+  released?: boolean;
+  held?: boolean;
+  /** The owner held the permit before. */
+  already?: true;
+  slot?: number;
+  /** The fencing token. Each renewal gives a higher one. */
+  token?: number;
+  owner?: string | null;
+  /** Put it into the `kv` of a transaction, which then commits only under this permit. */
+  guard?: {
+    op: 'check';
+    ns: 'queen-locks';
+    key: string;
+    /** The fencing token. Each renewal gives a higher one. */
+    expect: number;
+    required: true;
+  };
+  reason?: 'held' | 'lost';
+  holders?: LockHolder[];
+};
+
+type EphemeralOptions = {
+  /** Payload bytes; default 16 MiB. */
+  maxBytes?: number;
+  /** Messages; default 10000. */
+  maxLength?: number;
+  /** When full; default `reject`. */
+  policy?: 'reject' | 'dropOldest';
+  /** Older messages are dropped; default 0: never. */
+  ttlSeconds?: number;
+  /** Seconds until an unacknowledged message is redelivered; default 30. */
+  leaseSeconds?: number;
+  /** Maximum number of redeliveries; default 5. */
+  retryLimit?: number;
+  /** Holds a long poll until `count` messages are ready, for at most `ms` milliseconds; default: off. */
+  windowBuffer?: { ms: number; count: number };
+};
+
+type RaftView = {
+  role: 'leader' | 'follower' | 'candidate' | 'learner' | 'stopped';
+  leader: boolean;
+  term: number;
+  applied: number;
+  commit: number;
+  lagEntries: number;
+  /** Milliseconds since a quorum last confirmed the leader. */
+  quorumAgeMs: number | null;
+  storageReady: boolean;
+  /** Only in `/health`, and only if the cluster is a standby, has one, or was one. */
+  link?: {
+    /** Only `primary` and `promoted` take writes. */
+    role: 'primary' | 'fenced' | 'standby' | 'promoted';
+    /** The number of promotions in the history of the data. */
+    generation: number;
+    /** `waiting` heals by itself, `halted` needs an operator, and `idle` has no source. */
+    state?: 'following' | 'waiting' | 'halted' | 'idle';
+    lagMs?: number;
+  };
+};
+
+/** A refusal shows only `slot` and `owner`. */
+type LockHolder = {
+  slot: number;
+  owner: string | null;
+  /** The fencing token. Each renewal gives a higher one. */
+  token?: number;
+  since?: string;
+  renewedAt?: string;
+  expiresAt?: string | null;
+};
+
+type ExtendBody = {
+  /** Seconds from now. Values below 1 count as 1. Never shortens the lease. */
+  readonly seconds?: number | undefined;
+};
+
+type ConfigureBody = {
+  readonly queue: string;
+  /** If omitted or null, options are read from the top level. */
+  readonly options?: QueueOptionsPatch | null | undefined;
+  /**
+   * Seconds for which a pop leases its batch, at least 1. It is 60 in a queue created by a push or a pop.
+   * Default 300.
+   */
+  readonly leaseTime?: number | null | undefined;
+  /** Failures of one message that are redelivered. The next one creates a dead letter. Default 3. */
+  readonly retryLimit?: number | null | undefined;
+  /** Keeps messages that exceed `retryLimit` or `maxDeliveries` as dead letters. Default true. */
+  readonly deadLetterQueue?: boolean | null | undefined;
+  /** The same as `deadLetterQueue`. Messages are dropped only when both options are false. Default true. */
+  readonly dlqAfterMaxRetries?: boolean | null | undefined;
+  /** Seconds for which a `transactionId` is remembered. 0 turns deduplication off. Default 3600. */
+  readonly dedupWindowSeconds?: number | null | undefined;
+  /** Seconds between a push and the first delivery. Default 0. */
+  readonly delayedProcessing?: number | null | undefined;
+  /** Seconds without a push before a partition delivers. It debounces bursts. Default 0. */
+  readonly windowBuffer?: number | null | undefined;
+  /** Turns on `retentionSeconds` and `completedRetentionSeconds`. Default false. */
+  readonly retentionEnabled?: boolean | null | undefined;
+  /** Removes messages of this age, consumed or not. 0: never. Default 0. */
+  readonly retentionSeconds?: number | null | undefined;
+  /** Removes messages of this age that every group has completed. 0: never. Default 0. */
+  readonly completedRetentionSeconds?: number | null | undefined;
+  /** Like `retentionSeconds`, but independent of `retentionEnabled` and of a sink hold. Default 0. */
+  readonly maxWaitTimeSeconds?: number | null | undefined;
+  /** Encrypts the payloads of new messages at rest. Default false. */
+  readonly encryptionEnabled?: boolean | null | undefined;
+  /**
+   * Name of an export sink. No sink reports progress to Queen TS, so any name holds messages for
+   * `retentionSinkHoldMaxSeconds`. Default "".
+   */
+  readonly retentionSinkHold?: string | null | undefined;
+  /**
+   * With a sink hold, the minimum age at which `retentionSeconds` and `completedRetentionSeconds` remove
+   * a message. From 60 to 31,536,000. Default 604800.
+   */
+  readonly retentionSinkHoldMaxSeconds?: number | null | undefined;
+  /** Milliseconds that a long poll waits for its batch to fill. From 0 to 60,000. Default 0. */
+  readonly minPopWaitTime?: number | null | undefined;
+  /** Stored, but has no effect. Default 0. */
+  readonly priority?: number | null | undefined;
+  /** Stored, but has no effect. Default 1000. */
+  readonly retryDelay?: number | null | undefined;
+  /** Stored, but has no effect. Default 3600. */
+  readonly ttl?: number | null | undefined;
+  /** Stored, but has no effect. Default 0. */
+  readonly maxSize?: number | null | undefined;
+  /** Ordered groups: deliveries after which an unsettled message is given up. Default off. */
+  readonly maxDeliveries?: number | null | undefined;
+  /**
+   * Ordered groups: milliseconds that a partition waits after the 1st, 2nd, … failure of a message. The
+   * last value repeats. One number or up to 32, each from 0 to 604,800,000. Default off.
+   */
+  readonly backoffMs?: readonly number[] | number | null | undefined;
+  /**
+   * Seconds after which `windowBuffer` delivers a partition although pushes go on, counted from its
+   * oldest waiting message. Default off.
+   */
+  readonly windowBufferMaxSeconds?: number | null | undefined;
+  /**
+   * Removes dead letters this long after they were created. It is independent of `retentionEnabled`.
+   * Default off.
+   */
+  readonly dlqRetentionSeconds?: number | null | undefined;
+  /**
+   * Makes the queue a Kafka topic with this many partitions. Kafka consumers see the messages that are
+   * stored from then on. The number can only grow, `"mode":"replace"` keeps it, and 0 removes the topic.
+   * From 0 to 1,024. Default off.
+   */
+  readonly kafkaPartitions?: number | null | undefined;
+  /**
+   * With `partition`, the key of a Kafka record names the message's partition. With `ignore`, each Kafka
+   * partition gets one. Default "partition".
+   */
+  readonly kafkaKeys?: 'partition' | 'ignore' | null | undefined;
+  /** The queue that gets a notice for each dead letter. Default off. */
+  readonly deadLetterNoticeQueue?: string | null | undefined;
+  /**
+   * Shortens each wait of `backoffMs` by a random part of up to this share. It also applies to the
+   * `backoffMs` of groups in pop mode. From 0 to 100. Default off.
+   */
+  readonly backoffJitterPercent?: number | null | undefined;
+  /**
+   * Applies compaction and `retention.bytes`. Without worker groups, removed records also leave the
+   * queue. It is on in a queue that the Kafka port creates, and `"mode":"replace"` keeps it. Default off.
+   */
+  readonly kafkaCleanup?: boolean | null | undefined;
+  /**
+   * Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and
+   * `events` pauses the partition. `live` keeps messages for a day and expects no consumer. Options that
+   * you set win. Default off.
+   */
+  readonly preset?: 'jobs' | 'events' | 'live' | null | undefined;
+  /** Pauses the partition for the group instead of giving a message up. Default off. */
+  readonly pauseOnFailure?: boolean | null | undefined;
+  /**
+   * Expired leases after which a message is given up, in both group modes. Failures do not count. Default
+   * off.
+   */
+  readonly maxExpiries?: number | null | undefined;
+  /**
+   * Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`, which applies if
+   * this is 0. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by
+   * searching the messages. Default off.
+   */
+  readonly idRetentionSeconds?: number | null | undefined;
+  /** Keeps only the records of this many jobs, those that have ended last. 0: no limit. Default off. */
+  readonly keepFinishedJobs?: number | null | undefined;
+  /** The queues to read: a name, or a list of names and `{queue, where}`. Null ends the reading. */
+  readonly from?: unknown;
+  /** A filter: text, or a list of conditions. */
+  readonly where?: unknown;
+  /** The partition of a copy: `same` (default), `data.<path>` or `headers.<name>`. */
+  readonly partitionBy?: string | null | undefined;
+  /** Whether the retained messages of a new source are read. Default `now`. */
+  readonly start?: 'now' | 'all' | null | undefined;
+  /** Ignored; accepted because responses include it. */
+  readonly maxQueueSize?: unknown;
+  /** Used if it is a string and `options` does not set it. */
+  readonly namespace?: unknown;
+  /** Used if it is a string and `options` does not set it. */
+  readonly task?: unknown;
+  /** `merge` (default) keeps omitted options; `replace` resets them to their defaults. */
+  readonly mode?: 'merge' | 'replace' | null | undefined;
+  /** Confirms that `kafkaCleanup` may delete the messages from before the oldest Kafka record. */
+  readonly force?: boolean | null | undefined;
+};
+
+type CheckBody = {
+  /** A body of `POST /configure`. */
+  readonly configure?: unknown;
+  /** A body of `PUT …/kafka-configs`. */
+  readonly kafkaConfigs?: unknown;
+  /** A body of `PUT …/mode`. */
+  readonly mode?: unknown;
+  /** A body of `PUT …/limits`. */
+  readonly limits?: unknown;
+  /** A body of `PUT /schedules/{name}`. */
+  readonly schedule?: unknown;
+  /** A body of `POST /ephemeral/configure`. */
+  readonly ephemeral?: unknown;
+  /** A body of `POST /resources/quota`. */
+  readonly quota?: unknown;
+  /** A body of `POST /api/cp/keys`. */
+  readonly key?: unknown;
+  /** A body of `PUT /pools/{name}`. */
+  readonly pool?: unknown;
+  /** A body of `PUT /pools/{name}/keys/{key}`. */
+  readonly poolKey?: unknown;
+  /** A filter: text, or a list of conditions. */
+  readonly where?: unknown;
+  /** All sources and the notice queue of several queues, in the order in which they would be configured. */
+  readonly connections?:
+    | readonly {
+        readonly queue: string;
+        readonly from?:
+          | readonly {
+              readonly queue: string;
+              /** A filter: text, or a list of conditions. */
+              readonly where?: unknown;
+            }[]
+          | undefined;
+        readonly deadLetterNoticeQueue?: string | undefined;
+        readonly partitionBy?: string | undefined;
+        /** The options that change. */
+        readonly options?: Record<string, unknown> | undefined;
+        /** A filtered group of the queue. `from` has its filter. */
+        readonly group?: string | undefined;
+      }[]
+    | undefined;
+  /** The name of the group, schedule or pool. */
+  readonly name?: string | undefined;
+  /** The queue of the group. */
+  readonly queue?: string | undefined;
+};
+
+type KafkaConfigsBody = {
+  /**
+   * All configs of the topic. No queue option changes, so `retention.ms` needs a `retentionSeconds` that
+   * agrees.
+   */
+  readonly configs: Record<string, string>;
+};
+
+type ReplayBody = {
+  /** Default: the message’s original location. */
+  readonly queue?: string | null | undefined;
+  /** Default: the message’s original location. */
+  readonly partition?: string | null | undefined;
+  /**
+   * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
+   * default there.
+   */
+  readonly onlyFailedGroup?: boolean | null | undefined;
+};
+
+type EditedReplayBody = {
+  /** Default: the message’s original location. */
+  readonly queue?: string | null | undefined;
+  /** Default: the message’s original location. */
+  readonly partition?: string | null | undefined;
+  /**
+   * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
+   * default there.
+   */
+  readonly onlyFailedGroup?: boolean | null | undefined;
+  /** The corrected payload: any JSON value, stored as it is sent. */
+  readonly payload: unknown;
+};
+
+type DeadLetterRedriveBody = {
+  /** The queue. */
+  readonly queue: string;
+  /** The group that failed. */
+  readonly consumerGroup?: string | null | undefined;
+  /** The partition. */
+  readonly partition?: string | null | undefined;
+  /** A part of the error text, in any case. */
+  readonly error?: string | null | undefined;
+  /** The error text with its ids, dates and numbers folded. */
+  readonly signature?: string | null | undefined;
+  /** Failed at or after this time. */
+  readonly from?: string | null | undefined;
+  /** Failed at or before this time. */
+  readonly to?: string | null | undefined;
+  /** The `next` of the previous step, or the `start` of a count. */
+  readonly cursor?: string | null | undefined;
+  /** Most dead letters in this step. Default: 100. */
+  readonly limit?: number | null | undefined;
+  /**
+   * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
+   * default there.
+   */
+  readonly onlyFailedGroup?: boolean | null | undefined;
+  readonly destination?:
+    | {
+        /** Default: the message’s original location. */
+        readonly queue?: string | null | undefined;
+        /** Default: the message’s original location. */
+        readonly partition?: string | null | undefined;
+      }
+    | null
+    | undefined;
+};
+
+type DeadLetterPurgeBody = {
+  /** The queue. */
+  readonly queue: string;
+  /** The group that failed. */
+  readonly consumerGroup?: string | null | undefined;
+  /** The partition. */
+  readonly partition?: string | null | undefined;
+  /** A part of the error text, in any case. */
+  readonly error?: string | null | undefined;
+  /** The error text with its ids, dates and numbers folded. */
+  readonly signature?: string | null | undefined;
+  /** Failed at or after this time. */
+  readonly from?: string | null | undefined;
+  /** Failed at or before this time. */
+  readonly to?: string | null | undefined;
+  /** The `next` of the previous step, or the `start` of a count. */
+  readonly cursor?: string | null | undefined;
+  /** Most dead letters in this step. Default: 100. */
+  readonly limit?: number | null | undefined;
+};
+
+type PositionsBody = {
+  readonly consumerGroup: string;
+  /** Absent: all partitions that the group reads. */
+  readonly entries?:
+    | readonly {
+        readonly queue: string;
+        /** Omitted or null: `Default`. A number is used as written. */
+        readonly partition?: string | number | null | undefined;
+      }[]
+    | null
+    | undefined;
+};
+
+type SubscriptionBody = {
+  /** ISO 8601. Send either this, or `queue` and `where`. */
+  readonly subscriptionTimestamp?: string | undefined;
+  /** The queue of the filtered group. */
+  readonly queue?: string | null | undefined;
+  /** A filter: text, or a list of conditions. */
+  readonly where?: unknown;
+  /** Creates the filtered group if it is missing, and says where it starts. */
+  readonly start?: 'now' | 'all' | null | undefined;
+};
+
+type SeekBody = {
+  /** Overrides `timestamp`. */
+  readonly toEnd?: boolean | null | undefined;
+  /** ISO 8601. */
+  readonly timestamp?: string | null | undefined;
+};
+
+type ModeBody = {
+  readonly mode: 'ordered' | 'pop';
+  /** Only the options to change. Null resets an option to its default. */
+  readonly options?:
+    | {
+        readonly invisibleMs?: number | null | undefined;
+        readonly maxInvisibleMs?: number | null | undefined;
+        readonly maxInFlight?: number | null | undefined;
+        readonly maxUnsettled?: number | null | undefined;
+        readonly shareWorkers?: number | null | undefined;
+        readonly maxDeliveries?: number | null | undefined;
+        readonly retryLimit?: number | null | undefined;
+        readonly backoffMs?: readonly number[] | null | undefined;
+        readonly expiryBackoffMs?: readonly number[] | null | undefined;
+        readonly lateAck?: 'reject' | 'accept' | null | undefined;
+        readonly deadLetter?: 'inherit' | 'on' | 'off' | null | undefined;
+      }
+    | null
+    | undefined;
+  readonly optionsMode?: 'merge' | 'replace' | null | undefined;
+  readonly inFlight?: 'refuse' | 'drain' | 'force' | null | undefined;
+  readonly drainTimeoutMs?: number | null | undefined;
+  /** Reject the change unless this is the current version. */
+  readonly expectedVersion?: number | null | undefined;
+  readonly dryRun?: boolean | null | undefined;
+};
+
+type ReclaimBody = {
+  readonly partition?: string | null | undefined;
+  readonly workerId?: string | null | undefined;
+  /** Release only these messages, if they are in flight. */
+  readonly transactionIds?: readonly string[] | null | undefined;
+  /** Becomes the `lastError` of the messages. Truncated to 256 bytes. */
+  readonly reason?: string | null | undefined;
+};
+
+type RenewBody = {
+  readonly items: readonly { readonly receipt: string; readonly invisibleMs: number }[];
+};
+
+/** Replaces all limits of the group. One that is absent or null is removed. */
+type LimitsBody = {
+  /** Deliveries to the whole group, redeliveries included. */
+  readonly rate?: SentRate | null | undefined;
+  /** Deliveries from each partition. */
+  readonly partitionRate?: SentRate | null | undefined;
+  /** Messages that all workers together may hold. */
+  readonly maxInFlight?: number | null | undefined;
+};
+
+/** How long a pause lasts, and what is recorded about it. */
+type PauseBody = {
+  /** Without it, the pause lasts until it is resumed. */
+  readonly durationMs?: number | null | undefined;
+  /** Who pauses. With a token, it is recorded after the token’s `sub`. */
+  readonly by?: string | null | undefined;
+  readonly reason?: string | null | undefined;
+};
+
+/** Replaces the pool. Its overrides and pauses stay. */
+type PoolBody = {
+  /** If it is sent, it must be the name in the path. */
+  readonly name?: string | null | undefined;
+  /** Where a partition's name has its key, such as `{key}/*`. */
+  readonly key: string;
+  readonly groups: readonly {
+    readonly queue: string;
+    /** Absent or null: the workers that name no group. */
+    readonly group?: string | null | undefined;
+    /** In place of the pool's `key`. */
+    readonly key?: string | null | undefined;
+  }[];
+  /** The limits of each key, over all groups. */
+  readonly perKey?:
+    | {
+        /** Slots: leased partitions, or in pop mode leased messages. */
+        readonly concurrency?: number | null | undefined;
+        readonly rate?: SentRate | null | undefined;
+      }
+    | null
+    | undefined;
+  /** The limits of all keys together. */
+  readonly total?:
+    | {
+        /** Slots: leased partitions, or in pop mode leased messages. */
+        readonly concurrency?: number | null | undefined;
+        readonly rate?: SentRate | null | undefined;
+      }
+    | null
+    | undefined;
+};
+
+/** Replaces what one key has in place of the pool's `perKey`. */
+type PoolKeyBody = {
+  /** Slots: leased partitions, or in pop mode leased messages. */
+  readonly concurrency?: number | null | undefined;
+  readonly rate?: SentRate | null | undefined;
+  /** Its share of the workers, beside keys with the weight 1. */
+  readonly weight?: number | null | undefined;
+};
+
+/** `retry` delivers the message now, `skip` drops it, `dlq` makes it a dead letter. */
+type RepairBody = {
+  readonly action: 'retry' | 'skip' | 'dlq';
+  /** Fail unless the head is here: `headOffset` of `explain`. */
+  readonly offset?: number | null | undefined;
+  /** With `dlq`: goes into the error of the dead letter. */
+  readonly reason?: string | null | undefined;
+};
+
+/** What a purge removes beside the messages. */
+type PurgeQueueBody = {
+  /** Remove dead letters too. Default false. */
+  readonly deadLetters?: boolean | null | undefined;
+  /** Count what would be removed, and change nothing. */
+  readonly dryRun?: boolean | null | undefined;
+};
+
+/** The log index up to which removals count. */
+type ClearDisksBody = {
+  /** The `index` of the first response. Default: all that is committed now. */
+  readonly index?: number | null | undefined;
+};
+
+/** The fields from `transaction_id` on are other spellings. */
+type TraceBody = {
+  /** Of the message. Required, in one of its spellings. */
+  readonly transactionId?: string | null | undefined;
+  /** Of the message. Without it the event is found by name only. */
+  readonly partitionId?: string | null | undefined;
+  /** Up to 32 names that group events across messages and queues. */
+  readonly traceNames?: readonly string[] | string | null | undefined;
+  /** Default: `event`. */
+  readonly eventType?: string | null | undefined;
+  /** Any JSON value of up to 64 KiB. Not encrypted. */
+  readonly data?: unknown;
+  readonly messageId?: string | null | undefined;
+  readonly consumerGroup?: string | null | undefined;
+  readonly worker?: string | null | undefined;
+  /** Default: a new UUID. */
+  readonly traceId?: string | null | undefined;
+  readonly transaction_id?: string | null | undefined;
+  readonly partition_id?: string | null | undefined;
+  readonly trace_names?: readonly string[] | string | null | undefined;
+  readonly names?: readonly string[] | string | null | undefined;
+  readonly event_type?: string | null | undefined;
+  readonly type?: string | null | undefined;
+  readonly message_id?: string | null | undefined;
+  readonly consumer_group?: string | null | undefined;
+  readonly worker_id?: string | null | undefined;
+  readonly workerId?: string | null | undefined;
+  readonly trace_id?: string | null | undefined;
+};
+
+type FetchBody = {
+  readonly entries: readonly {
+    readonly queue: string;
+    /** Omitted or null: `Default`. A number is used as written. */
+    readonly partition?: string | number | null | undefined;
+    /** If this group is filtered, reads the messages that it gets, which have their own offsets. */
+    readonly asGroup?: string | undefined;
+    /** The first offset to read. */
+    readonly offset: number;
+    /** Default 1 MiB, at most 8 MiB. The first record is always returned. */
+    readonly maxBytes?: number | null | undefined;
+  }[];
+  /** How long to wait for `minBytes`. Default 0, at most 30000. */
+  readonly maxWaitMs?: number | null | undefined;
+  /** Total across all entries. Default 1. */
+  readonly minBytes?: number | null | undefined;
+  /** The response reflects every write that was acknowledged before this request. */
+  readonly consistent?: boolean | null | undefined;
+};
+
+type OffsetsBody = {
+  readonly entries: readonly {
+    readonly queue: string;
+    /** Omitted or null: `Default`. A number is used as written. */
+    readonly partition?: string | number | null | undefined;
+    /** ISO 8601, or milliseconds since the epoch. */
+    readonly timestamp: number | string;
+  }[];
+};
+
+type ChangedBody = {
+  readonly entries: readonly {
+    readonly queue: string;
+    /** ISO 8601; absent: all partitions. */
+    readonly since?: string | null | undefined;
+    /** The `next` value of the previous page. */
+    readonly after?: string | null | undefined;
+    /** Default and maximum: 1000. */
+    readonly limit?: number | null | undefined;
+  }[];
+};
+
+type FeedBody = {
+  /** The first position, `now` (default) or `earliest`. */
+  readonly from?: number | string | null | undefined;
+  /** That of the page that gave `from`. A position that this cluster’s history lacks is refused. */
+  readonly clusterId?: string | null | undefined;
+  /** ISO 8601. Older messages are left out. */
+  readonly since?: string | null | undefined;
+  /** Names, or patterns with `*` and `?`. Default: all. */
+  readonly queues?: readonly string[] | null | undefined;
+  /** Default: all. */
+  readonly partitions?: readonly string[] | null | undefined;
+  /** A filter: text, or a list of conditions. */
+  readonly where?: unknown;
+  readonly kinds?: readonly 'push'[] | null | undefined;
+  /** Default 1000, at most 10000. A position is never split. */
+  readonly maxRecords?: number | null | undefined;
+  /** Default 1 MiB, at most 16 MiB. */
+  readonly maxBytes?: number | null | undefined;
+  /** How long to wait for a message. Default 0, at most 30000. */
+  readonly maxWaitMs?: number | null | undefined;
+  /**
+   * Keeps the partitions whose FNV-1a hash modulo `count` is `index`. With `queues`, others are not
+   * split.
+   */
+  readonly shard?:
+    | {
+        readonly count: number;
+        readonly index: number;
+        readonly queues?: readonly string[] | null | undefined;
+      }
+    | null
+    | undefined;
+};
+
+type JobsBody = { readonly jobs: readonly JobSubmission[] };
+
+type ReadJobsBody = {
+  readonly ids: readonly string[];
+  /** Waits until one has ended or is missing, and leaves out the open ones. */
+  readonly wait?: boolean | null | undefined;
+  /** Of the wait, in milliseconds. */
+  readonly timeout?: number | null | undefined;
+};
+
+type JobProgressBody = {
+  /** Any JSON value of at most 1 KiB. Without it, the stored one stays. */
+  readonly progress?: unknown;
+  /** The lease or receipt under which the caller holds the job. */
+  readonly leaseId?: string | null | undefined;
+  readonly receipt?: string | null | undefined;
+};
+
+type JobCompletionBody = {
+  /** The progress of a job: any JSON value of at most 1 KiB. */
+  readonly progress?: unknown;
+  /** The lease or receipt under which the caller holds the job. */
+  readonly leaseId?: string | null | undefined;
+  readonly receipt?: string | null | undefined;
+  /** The result of a job: any JSON value, as large as a message. */
+  readonly result?: unknown;
+};
+
+type JobStepBody = {
+  /** Any JSON value of at most 1 KiB. Without it, the stored one stays. */
+  readonly progress?: unknown;
+  /** The lease or receipt under which the caller holds the job. */
+  readonly leaseId?: string | null | undefined;
+  readonly receipt?: string | null | undefined;
+  readonly children: readonly JobSubmission[];
+  /** Any JSON value of at most 56 KiB, for the next step. */
+  readonly state?: unknown;
+  /** With `continue`, the next step gets the errors of failed children. Default: `fail`. */
+  readonly onFailure?: 'fail' | 'continue' | null | undefined;
+};
+
+type TimersBody =
+  | {
+      /** At most one for each queue and timerKey. */
+      readonly operations: readonly TimerOperation[];
+    }
+  | readonly TimerOperation[];
+
+type FireTimerBody = {
+  /** Created with defaults when the timer fires. */
+  readonly queue: string;
+  /** Names the timer in its queue. At most 512 bytes. */
+  readonly timerKey: string;
+};
+
+type ScheduleBody = {
+  /** Created with defaults when the schedule fires. */
+  readonly queue: string;
+  /** Any JSON value of at most 64 KiB. */
+  readonly payload: unknown;
+  /** Default: the stored partition, or for a new schedule its own name. */
+  readonly partition?: string | null | undefined;
+  /** Delivered with the message and never encrypted. By default at most 64 and 8 KiB. */
+  readonly headers?: Record<string, string> | null | undefined;
+  /** Five fields, or six with seconds in front. Send either this or `everyMs`. */
+  readonly cron?: string | null | undefined;
+  /** The IANA zone of `cron`. Default: `UTC`. */
+  readonly timezone?: string | null | undefined;
+  /** The interval. The first run is one interval from now. */
+  readonly everyMs?: number | null | undefined;
+  /** Default: `latest`. */
+  readonly missed?: 'latest' | 'all' | 'none' | null | undefined;
+  /** Skip a run while the message of the last one is not settled. Default false. */
+  readonly skipIfUnfinished?: boolean | null | undefined;
+  /** Each run submits a job, not a plain message. Default false. */
+  readonly job?: boolean | null | undefined;
+};
+
+type StreamQueryBody = {
+  readonly name: string;
+  readonly source_queue: string;
+  readonly sink_queue?: string | null | undefined;
+  /** Stands for the layout of the state. Opaque to the broker. */
+  readonly config_hash: string;
+  /** Discard the state if the query has another hash. */
+  readonly reset?: boolean | null | undefined;
+};
+
+type StreamStateBody = {
+  readonly query_id: string;
+  /** UUID or decimal number. */
+  readonly partition_id: string | number;
+  /** An empty list is no filter. */
+  readonly keys?: readonly string[] | null | undefined;
+  readonly key_prefix?: string | null | undefined;
+  /** Only values whose `windowEnd` is at most this. */
+  readonly ripe_at_or_before?: number | null | undefined;
+};
+
+type StreamPartitionsBody = {
+  readonly query_id: string;
+  /** Adds `caught_up` to each partition. */
+  readonly consumer_group?: string | null | undefined;
+  /** Only partitions whose state is at least this old. */
+  readonly untouched_for_ms?: number | null | undefined;
+  /** `next` of the previous page. */
+  readonly after?: string | null | undefined;
+  /** At most 1,000, the default. */
+  readonly limit?: number | null | undefined;
+};
+
+type StreamClaimBody = {
+  readonly query_id: string;
+  readonly partition_ids: readonly (string | number)[];
+  readonly consumer_group?: string | null | undefined;
+  /** 30 by default, and held to at most 600. */
+  readonly lease_seconds?: number | null | undefined;
+};
+
+type StreamCycleBody = {
+  readonly query_id: string;
+  /** UUID or decimal number. */
+  readonly partition_id: string | number;
+  readonly consumer_group?: string | null | undefined;
+  /** Commit only if the query still has this hash. */
+  readonly config_hash?: string | null | undefined;
+  /** Commit only if the state still has this version. */
+  readonly state_version?: number | null | undefined;
+  readonly state_ops?:
+    | readonly {
+        /** `upsert` or `delete`. */
+        readonly type?: string | null | undefined;
+        readonly key: string;
+        readonly value?: unknown;
+      }[]
+    | null
+    | undefined;
+  readonly push_items?:
+    | readonly {
+        /** An item with an empty name is skipped. */
+        readonly queue: string;
+        readonly partition?: string | null | undefined;
+        readonly payload?: unknown;
+        /** Another name for `payload`. */
+        readonly data?: unknown;
+        readonly transactionId?: string | null | undefined;
+        /** Serves as the transaction id of an item that has none. */
+        readonly messageId?: string | null | undefined;
+        /** Delivered with the message and never encrypted. By default at most 64 and 8 KiB. */
+        readonly headers?: Record<string, string> | null | undefined;
+        /**
+         * Stores that message under its own ids, in place of the payload. The default partition is the cycle's.
+         */
+        readonly link?:
+          | {
+              /** Or `queue` and `partition`. */
+              readonly partitionId?: string | null | undefined;
+              readonly queue?: string | null | undefined;
+              readonly partition?: string | null | undefined;
+              readonly offset: number;
+              readonly transactionId: string;
+              /** As which a key or client token must be allowed to consume it. */
+              readonly consumerGroup?: string | null | undefined;
+            }
+          | null
+          | undefined;
+      }[]
+    | null
+    | undefined;
+  /** Stands for the partition's leased batch. */
+  readonly ack?:
+    | {
+        readonly transactionId: string;
+        readonly leaseId: string;
+        readonly status?: string | null | undefined;
+        /** Without `release_lease`: the messages to complete. */
+        readonly count?: number | null | undefined;
+        readonly error?: string | null | undefined;
+      }
+    | null
+    | undefined;
+  /** Default: true. */
+  readonly release_lease?: boolean | null | undefined;
+};
+
+type KvBody = readonly KvOperation[] | { readonly operations: readonly KvOperation[] };
+
+type KvPutBody = {
+  /** Any JSON, at most 65536 bytes. */
+  readonly value: unknown;
+  /** Send this or `forever`. */
+  readonly ttlSeconds?: number | undefined;
+  readonly forever?: boolean | undefined;
+  /** A key that exists keeps its expiry. The given one is for a new key. */
+  readonly keepTtl?: boolean | undefined;
+  /** The version that the row must have; 0 means absent. */
+  readonly expect?: number | undefined;
+  /** A lost condition rolls back the whole request. */
+  readonly required?: boolean | undefined;
+};
+
+type KvDeleteBody = {
+  /** The version that the row must have; 0 means absent. */
+  readonly expect?: number | undefined;
+  /** A lost condition rolls back the whole request. */
+  readonly required?: boolean | undefined;
+} | null;
+
+type KvListBody = {
+  /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+  readonly namespace: string;
+  readonly prefix?: string | null | undefined;
+  /** The `nextAfter` of the previous page. */
+  readonly after?: string | null | undefined;
+  /** Default 100, clamped to 1 to 1000. */
+  readonly limit?: number | undefined;
+  readonly keysOnly?: boolean | undefined;
+  /** Also rows that wait for their removal. */
+  readonly includeExpired?: boolean | undefined;
+};
+
+type SwitchesBody = {
+  /** KV, locks and the `kv` rider. */
+  readonly kv?: boolean | undefined;
+  readonly timersSchedule?: boolean | undefined;
+  readonly timersFire?: boolean | undefined;
+};
+
+type LocksBody = readonly LockOperation[] | { readonly operations: readonly LockOperation[] };
+
+type EphemeralPushBody = {
+  /** At most 512 bytes, no control characters. */
+  readonly queue: string;
+  /** Absent, null and "" mean `Default`. */
+  readonly partition?: string | null | undefined;
+  readonly messages: readonly {
+    /** Any JSON value. Delivered byte for byte as sent. */
+    readonly payload: unknown;
+  }[];
+};
+
+type EphemeralAckBody = {
+  /** At most 512 bytes, no control characters. */
+  readonly queue: string;
+  /** The group used in the pop. Omit it if the pop had none. */
+  readonly group?: string | null | undefined;
+  readonly acks: readonly {
+    /** Opaque id, used to acknowledge the message. */
+    readonly id: string;
+    readonly status?: 'completed' | 'failed' | 'retry' | null | undefined;
+    /** Not stored. It needs a `status`. */
+    readonly error?: unknown;
+  }[];
+};
+
+type EphemeralConfigureBody = {
+  /** At most 512 bytes, no control characters. */
+  readonly queue: string;
+  readonly options?:
+    | {
+        /** Payload bytes; default 16 MiB. */
+        readonly maxBytes?: number | undefined;
+        /** Messages; default 10000. */
+        readonly maxLength?: number | undefined;
+        /** When full; default `reject`. */
+        readonly policy?: 'reject' | 'dropOldest' | undefined;
+        /** Older messages are dropped; default 0: never. */
+        readonly ttlSeconds?: number | undefined;
+        /** Seconds until an unacknowledged message is redelivered; default 30. */
+        readonly leaseSeconds?: number | undefined;
+        /** Maximum number of redeliveries; default 5. */
+        readonly retryLimit?: number | undefined;
+        /** Holds a long poll until `count` messages are ready, for at most `ms` milliseconds; default: off. */
+        readonly windowBuffer?: { readonly ms: number; readonly count: number } | undefined;
+      }
+    | null
+    | undefined;
+};
+
+type EphemeralResetBody = {
+  /** At most 512 bytes, no control characters. */
+  readonly queue: string;
+};
+
+type MaintenanceBody = { readonly enabled: boolean };
+
+type QuotaBody = {
+  /** Required, under this name or as `tenantId`. */
+  readonly tenant?: string | undefined;
+  readonly tenantId?: string | undefined;
+  readonly tenant_id?: string | undefined;
+  /** `durable`, the default, `kv` or `streams`. */
+  readonly kind?: string | null | undefined;
+  /** False suspends the tenant, or its use of the kind. Default true. */
+  readonly enabled?: boolean | null | undefined;
+  /** Durable queues. Absent or null means unlimited. */
+  readonly maxQueues?: number | null | undefined;
+  readonly max_queues?: number | null | undefined;
+  /** Size of everything that the tenant stores; with `kv`, of KV rows alone. */
+  readonly maxBytes?: number | null | undefined;
+  readonly max_bytes?: number | null | undefined;
+  /** Messages stored per second in the whole cluster. */
+  readonly maxMessagesPerSecond?: number | null | undefined;
+  readonly max_messages_per_second?: number | null | undefined;
+  /** `kv`: KV rows and permits of locks. */
+  readonly maxRows?: number | null | undefined;
+  readonly max_rows?: number | null | undefined;
+  /** `kv`: pending timers. */
+  readonly maxTimers?: number | null | undefined;
+  readonly max_timers?: number | null | undefined;
+  /** `kv`: the longest delay of a timer. */
+  readonly maxTimerHorizonSeconds?: number | null | undefined;
+  readonly max_timer_horizon_seconds?: number | null | undefined;
+  /** `kv`: requests that read rows or locks. */
+  readonly maxReadsPerSecond?: number | null | undefined;
+  readonly max_reads_per_second?: number | null | undefined;
+  /** `kv`: requests that store a row, a permit or a timer. */
+  readonly maxWritesPerSecond?: number | null | undefined;
+  readonly max_writes_per_second?: number | null | undefined;
+  /** `streams`: registered queries. */
+  readonly maxQueries?: number | null | undefined;
+  readonly max_queries?: number | null | undefined;
+};
+
+type TokenBody = {
+  /** 1 to 255 visible ASCII characters other than `*`, `$`, `{` and `}`. */
+  readonly sub: string;
+  /** Default: an hour, or the key's limit if that is less. */
+  readonly ttlSeconds?: number | undefined;
+  /** Id or name of the key. An admin must send it. */
+  readonly key?: string | undefined;
+  /** Grants that must hold as well as the key's. */
+  readonly allow?: readonly WrittenGrant[] | undefined;
+};
+
+type KeyBody = {
+  readonly grants: readonly WrittenGrant[];
+  /** Requests a second on each node, for the key and for each subject. A burst defaults to its rate. */
+  readonly limits?:
+    | {
+        readonly key_rps?: number | undefined;
+        readonly key_burst?: number | undefined;
+        readonly sub_rps?: number | undefined;
+        readonly sub_burst?: number | undefined;
+      }
+    | undefined;
+  readonly token_ttl_max_s?: number | undefined;
+  /** The tenant of the key. Without it, the default tenant. */
+  readonly cluster_id?: string | undefined;
+  readonly name: string;
+  /** SHA-256 of the secret, in hex. The secret must start with `qk_`. */
+  readonly key_hash: string;
+};
+
+type KeyPolicyBody = {
+  readonly grants: readonly WrittenGrant[];
+  /** Requests a second on each node, for the key and for each subject. A burst defaults to its rate. */
+  readonly limits?:
+    | {
+        readonly key_rps?: number | undefined;
+        readonly key_burst?: number | undefined;
+        readonly sub_rps?: number | undefined;
+        readonly sub_burst?: number | undefined;
+      }
+    | undefined;
+  readonly token_ttl_max_s?: number | undefined;
+};
+
+type RotateKeyBody = {
+  /** SHA-256 of the secret, in hex. The secret must start with `qk_`. */
+  readonly key_hash: string;
+  /** How long the old secret still works. */
+  readonly grace_seconds?: number | undefined;
+};
+
+type BlockBody = {
+  /** 1 to 255 visible ASCII characters other than `*`, `$`, `{` and `}`. */
+  readonly sub: string;
+  readonly reason?: string | undefined;
+};
+
+type LearnerBody = {
+  readonly id?: number | undefined;
+  readonly nodeId?: number | undefined;
+  /** `host:port` for the other members. */
+  readonly raft: string;
+  /** `host:port` for clients. */
+  readonly http: string;
+};
+
+type PromoteBody = {
+  readonly ids?: readonly number[] | undefined;
+  readonly id?: number | undefined;
+  /** Skip the check that learners have caught up. */
+  readonly force?: boolean | undefined;
+};
+
+type VotersBody = { readonly voters: readonly number[]; readonly force?: boolean | undefined };
+
+type TransferBody = {
+  /** Default: the voter whose log is most up to date. */
+  readonly to?: number | undefined;
+};
+
+type QueueOptionsPatch = {
+  /**
+   * Seconds for which a pop leases its batch, at least 1. It is 60 in a queue created by a push or a pop.
+   * Default 300.
+   */
+  readonly leaseTime?: number | null | undefined;
+  /** Failures of one message that are redelivered. The next one creates a dead letter. Default 3. */
+  readonly retryLimit?: number | null | undefined;
+  /** Keeps messages that exceed `retryLimit` or `maxDeliveries` as dead letters. Default true. */
+  readonly deadLetterQueue?: boolean | null | undefined;
+  /** The same as `deadLetterQueue`. Messages are dropped only when both options are false. Default true. */
+  readonly dlqAfterMaxRetries?: boolean | null | undefined;
+  /** Seconds for which a `transactionId` is remembered. 0 turns deduplication off. Default 3600. */
+  readonly dedupWindowSeconds?: number | null | undefined;
+  /** Seconds between a push and the first delivery. Default 0. */
+  readonly delayedProcessing?: number | null | undefined;
+  /** Seconds without a push before a partition delivers. It debounces bursts. Default 0. */
+  readonly windowBuffer?: number | null | undefined;
+  /** Turns on `retentionSeconds` and `completedRetentionSeconds`. Default false. */
+  readonly retentionEnabled?: boolean | null | undefined;
+  /** Removes messages of this age, consumed or not. 0: never. Default 0. */
+  readonly retentionSeconds?: number | null | undefined;
+  /** Removes messages of this age that every group has completed. 0: never. Default 0. */
+  readonly completedRetentionSeconds?: number | null | undefined;
+  /** Like `retentionSeconds`, but independent of `retentionEnabled` and of a sink hold. Default 0. */
+  readonly maxWaitTimeSeconds?: number | null | undefined;
+  /** Encrypts the payloads of new messages at rest. Default false. */
+  readonly encryptionEnabled?: boolean | null | undefined;
+  /**
+   * Name of an export sink. No sink reports progress to Queen TS, so any name holds messages for
+   * `retentionSinkHoldMaxSeconds`. Default "".
+   */
+  readonly retentionSinkHold?: string | null | undefined;
+  /**
+   * With a sink hold, the minimum age at which `retentionSeconds` and `completedRetentionSeconds` remove
+   * a message. From 60 to 31,536,000. Default 604800.
+   */
+  readonly retentionSinkHoldMaxSeconds?: number | null | undefined;
+  /** Milliseconds that a long poll waits for its batch to fill. From 0 to 60,000. Default 0. */
+  readonly minPopWaitTime?: number | null | undefined;
+  /** Stored, but has no effect. Default 0. */
+  readonly priority?: number | null | undefined;
+  /** Stored, but has no effect. Default 1000. */
+  readonly retryDelay?: number | null | undefined;
+  /** Stored, but has no effect. Default 3600. */
+  readonly ttl?: number | null | undefined;
+  /** Stored, but has no effect. Default 0. */
+  readonly maxSize?: number | null | undefined;
+  /** Ordered groups: deliveries after which an unsettled message is given up. Default off. */
+  readonly maxDeliveries?: number | null | undefined;
+  /**
+   * Ordered groups: milliseconds that a partition waits after the 1st, 2nd, … failure of a message. The
+   * last value repeats. One number or up to 32, each from 0 to 604,800,000. Default off.
+   */
+  readonly backoffMs?: readonly number[] | number | null | undefined;
+  /**
+   * Seconds after which `windowBuffer` delivers a partition although pushes go on, counted from its
+   * oldest waiting message. Default off.
+   */
+  readonly windowBufferMaxSeconds?: number | null | undefined;
+  /**
+   * Removes dead letters this long after they were created. It is independent of `retentionEnabled`.
+   * Default off.
+   */
+  readonly dlqRetentionSeconds?: number | null | undefined;
+  /**
+   * Makes the queue a Kafka topic with this many partitions. Kafka consumers see the messages that are
+   * stored from then on. The number can only grow, `"mode":"replace"` keeps it, and 0 removes the topic.
+   * From 0 to 1,024. Default off.
+   */
+  readonly kafkaPartitions?: number | null | undefined;
+  /**
+   * With `partition`, the key of a Kafka record names the message's partition. With `ignore`, each Kafka
+   * partition gets one. Default "partition".
+   */
+  readonly kafkaKeys?: 'partition' | 'ignore' | null | undefined;
+  /** The queue that gets a notice for each dead letter. Default off. */
+  readonly deadLetterNoticeQueue?: string | null | undefined;
+  /**
+   * Shortens each wait of `backoffMs` by a random part of up to this share. It also applies to the
+   * `backoffMs` of groups in pop mode. From 0 to 100. Default off.
+   */
+  readonly backoffJitterPercent?: number | null | undefined;
+  /**
+   * Applies compaction and `retention.bytes`. Without worker groups, removed records also leave the
+   * queue. It is on in a queue that the Kafka port creates, and `"mode":"replace"` keeps it. Default off.
+   */
+  readonly kafkaCleanup?: boolean | null | undefined;
+  /**
+   * Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and
+   * `events` pauses the partition. `live` keeps messages for a day and expects no consumer. Options that
+   * you set win. Default off.
+   */
+  readonly preset?: 'jobs' | 'events' | 'live' | null | undefined;
+  /** Pauses the partition for the group instead of giving a message up. Default off. */
+  readonly pauseOnFailure?: boolean | null | undefined;
+  /**
+   * Expired leases after which a message is given up, in both group modes. Failures do not count. Default
+   * off.
+   */
+  readonly maxExpiries?: number | null | undefined;
+  /**
+   * Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`, which applies if
+   * this is 0. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by
+   * searching the messages. Default off.
+   */
+  readonly idRetentionSeconds?: number | null | undefined;
+  /** Keeps only the records of this many jobs, those that have ended last. 0: no limit. Default off. */
+  readonly keepFinishedJobs?: number | null | undefined;
+  /** The queues to read: a name, or a list of names and `{queue, where}`. Null ends the reading. */
+  readonly from?: unknown;
+  /** A filter: text, or a list of conditions. */
+  readonly where?: unknown;
+  /** The partition of a copy: `same` (default), `data.<path>` or `headers.<name>`. */
+  readonly partitionBy?: string | null | undefined;
+  /** Whether the retained messages of a new source are read. Default `now`. */
+  readonly start?: 'now' | 'all' | null | undefined;
+  /** Ignored; accepted because responses include it. */
+  readonly maxQueueSize?: unknown;
+  /** A string. Null and other types count as "". */
+  readonly namespace?: unknown;
+  /** A string. Null and other types count as "". */
+  readonly task?: unknown;
+};
+
+type SentRate = {
+  /** Deliveries in each period. */
+  readonly count: number;
+  /** The period. */
+  readonly perMs: number;
+  /** Most deliveries at once; at most and by default `count`. */
+  readonly burst?: number | null | undefined;
+};
+
+type JobSubmission = {
+  readonly queue: string;
+  /** Any JSON value, byte for byte as pushed. */
+  readonly payload: unknown;
+  /** Absent, null and "" mean `Default`. */
+  readonly partition?: string | null | undefined;
+  /** The group that runs it. Default: the first that finishes it. */
+  readonly group?: string | null | undefined;
+  /** Delivered with the message and never encrypted. By default at most 64 and 8 KiB. */
+  readonly headers?: Record<string, string> | null | undefined;
+  /** 1 to 64 letters, digits, `_` and `-`. A repeat returns the same job. */
+  readonly id?: string | null | undefined;
+  /** A repeat to the same partition returns the same job, while its record lasts. */
+  readonly transactionId?: string | null | undefined;
+  /** While the queue has an open job with this key, that job is returned. */
+  readonly key?: string | null | undefined;
+  /** While a job with its `key` is open, one more run follows, with the newest payload. */
+  readonly followUp?: boolean | null | undefined;
+  readonly delayMs?: number | null | undefined;
+  /**
+   * Until a group has passed the message, its partition goes before those of its key with a lower
+   * priority.
+   */
+  readonly priority?: number | null | undefined;
+  /** Jobs that must complete first. */
+  readonly dependsOn?: readonly string[] | null | undefined;
+  /** With `fail`, an unknown dependency creates the job as failed. Default: `refuse`. */
+  readonly missingDependency?: 'refuse' | 'fail' | null | undefined;
+  /** How long the record lasts after its end. Default: 7 days. */
+  readonly ttlSeconds?: number | null | undefined;
+  /** The same once it is completed. Default: 1 day. */
+  readonly keepSeconds?: number | null | undefined;
+};
+
+type TimerOperation =
+  | {
+      /** Both create the timer or replace it. */
+      readonly op: 'schedule' | 'reschedule';
+      /** Created with defaults when the timer fires. */
+      readonly queue: string;
+      /** Names the timer in its queue. At most 512 bytes. */
+      readonly timerKey: string;
+      /** From now. 0 or less fires at once. */
+      readonly delayMs: number;
+      /** The JSON of the message, in base64. */
+      readonly payload: string;
+      /** Absent, null and "" mean `Default`. */
+      readonly partition?: string | null | undefined;
+      /** The transaction id of the message. Default: its id. */
+      readonly txn?: string | null | undefined;
+      /** Delivered with the message and never encrypted. By default at most 64 and 8 KiB. */
+      readonly headers?: Record<string, string> | null | undefined;
+      /**
+       * Until a group has passed the message, its partition goes before those of its key with a lower
+       * priority.
+       */
+      readonly priority?: number | null | undefined;
+      /** The JSON is compressed with Zstandard. */
+      readonly payloadZstd?: boolean | null | undefined;
+      readonly encrypted?: false | null | undefined;
+    }
+  | {
+      readonly op: 'cancel';
+      /** Created with defaults when the timer fires. */
+      readonly queue: string;
+      /** Names the timer in its queue. At most 512 bytes. */
+      readonly timerKey: string;
+      /** Echoed when there is no such timer. */
+      readonly txn?: string | null | undefined;
+    };
+
+type KvOperation =
+  | {
+      readonly op: 'get';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly key: string;
+    }
+  | {
+      readonly op: 'getMany';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      readonly keys: readonly string[];
+    }
+  | {
+      readonly op: 'getPrefix';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly prefix: string;
+      /** The `nextAfter` of the previous page. */
+      readonly after?: string | null | undefined;
+      /** Default 100, clamped to 1 to 1000. */
+      readonly limit?: number | undefined;
+      readonly keysOnly?: boolean | undefined;
+    }
+  | {
+      readonly op: 'put';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly key: string;
+      /** Any JSON, at most 65536 bytes. */
+      readonly value: unknown;
+      /** Send this or `forever`. */
+      readonly ttlSeconds?: number | undefined;
+      readonly forever?: boolean | undefined;
+      /** A key that exists keeps its expiry. The given one is for a new key. */
+      readonly keepTtl?: boolean | undefined;
+      /** The version that the row must have; 0 means absent. */
+      readonly expect?: number | undefined;
+      /** A lost condition rolls back the whole request. */
+      readonly required?: boolean | undefined;
+    }
+  | {
+      readonly op: 'putIfAbsent';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly key: string;
+      /** Any JSON, at most 65536 bytes. */
+      readonly value: unknown;
+      /** Send this or `forever`. */
+      readonly ttlSeconds?: number | undefined;
+      readonly forever?: boolean | undefined;
+      /** A lost condition rolls back the whole request. */
+      readonly required?: boolean | undefined;
+    }
+  | {
+      readonly op: 'delete';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly key: string;
+      /** The version that the row must have; 0 means absent. */
+      readonly expect?: number | undefined;
+      /** A lost condition rolls back the whole request. */
+      readonly required?: boolean | undefined;
+    }
+  | {
+      readonly op: 'incr';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly key: string;
+      /** Default 1. */
+      readonly delta?: number | undefined;
+      readonly min?: number | undefined;
+      readonly max?: number | undefined;
+      /** Send this or `forever`. */
+      readonly ttlSeconds?: number | undefined;
+      readonly forever?: boolean | undefined;
+      /** A lost condition rolls back the whole request. */
+      readonly required?: boolean | undefined;
+    }
+  | {
+      readonly op: 'check';
+      /** 1 to 64 of `a-z`, `0-9`, `.`, `_` and `-`, starting with a letter or digit. */
+      readonly ns: string;
+      /** 1 to 512 bytes, without NUL. */
+      readonly key: string;
+      /** The version that the row must have; 0 means absent. */
+      readonly expect: number;
+      /** A lost condition rolls back the whole request. */
+      readonly required?: boolean | undefined;
+    };
+
+type LockOperation =
+  | {
+      readonly op: 'acquire';
+      /** 1 to 256 bytes, without control characters and `#`. */
+      readonly name: string;
+      readonly ttlSeconds: number;
+      /** Unique per holder. It makes a repeated call safe. */
+      readonly owner?: string | null | undefined;
+      /** Number of permits; default 1. */
+      readonly limit?: number | undefined;
+    }
+  | {
+      readonly op: 'renew';
+      /** 1 to 256 bytes, without control characters and `#`. */
+      readonly name: string;
+      /** The fencing token. Each renewal gives a higher one. */
+      readonly token: number;
+      readonly ttlSeconds: number;
+      readonly slot?: number | undefined;
+      /** Unique per holder. It makes a repeated call safe. */
+      readonly owner?: string | null | undefined;
+    }
+  | {
+      readonly op: 'release';
+      /** 1 to 256 bytes, without control characters and `#`. */
+      readonly name: string;
+      /** The fencing token. Each renewal gives a higher one. */
+      readonly token: number;
+      readonly slot?: number | undefined;
+    }
+  | {
+      readonly op: 'get';
+      /** 1 to 256 bytes, without control characters and `#`. */
+      readonly name: string;
+    };
+
+/** One of `queue`, `kv` and `timers`. Each text is a name or `prefix*`, and may contain `{sub}`. */
+type WrittenGrant = {
+  readonly queue?: string | undefined;
+  readonly kv?: string | undefined;
+  readonly timers?: string | undefined;
+  readonly partition?: string | undefined;
+  readonly group?: string | undefined;
+  readonly key?: string | undefined;
+  readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
 };

@@ -23,6 +23,8 @@ import { Nodes } from './nodes.ts';
 import { isRefusalOfForm, mayBeCausedByForm } from './optional-form.ts';
 import { Probes } from './probes.ts';
 import { Retries } from './retries.ts';
+import { requestOf } from './routes.ts';
+import type { CallArguments, ResponseOf, Route } from './routes.ts';
 import { SilenceWatch } from './silence.ts';
 import { LOOK_MS, Sites } from './sites.ts';
 import type { BodyStream, Transport, TransportRequest, TransportResponse } from './transport.ts';
@@ -128,6 +130,19 @@ export class HttpClient {
     for (const [name, value] of Object.entries(settings.headers)) {
       this.#headers[name.toLowerCase()] = value;
     }
+  }
+
+  /**
+   * Calls a route with JSON. Unless the call says otherwise, a GET is repeated freely, and any other request under an
+   * `Idempotency-Key`. The `warning` of the response to a change is logged.
+   */
+  async call<R extends Route>(route: R, ...[call]: CallArguments<R>): Promise<ResponseOf<R>> {
+    const request = requestOf(route, call);
+    const result = await this.send<ResponseOf<R>>(request);
+    const { warning } = Object(result) as { readonly warning?: string };
+    if (warning !== undefined && request.method !== 'GET')
+      this.#log('error', warning, { path: request.path });
+    return result;
   }
 
   /** A GET without effects. */

@@ -36,7 +36,7 @@ export function named(
     : `${base}/${segment(name)}${action}${queryString(query)}`;
 }
 
-function segment(name: string | number): string {
+export function segment(name: string | number): string {
   if (name === '' || (typeof name !== 'string' && typeof name !== 'number')) {
     throw invalidArgument('a name in this call is missing or empty');
   }

@@ -1,0 +1,73 @@
+// Calls by route, such as `GET /api/v1/pools/:pool`. Their types come from the broker's contracts (ADR 0055).
+
+import type { Routes } from '../admin/responses.ts';
+import { ALSO_IN_QUERY } from './also-in-query.ts';
+import type { Request } from './http-client.ts';
+import { queryString, segment } from './paths.ts';
+import type { Query } from './paths.ts';
+
+/** The method and the path of a route that speaks JSON. */
+export type Route = keyof Routes;
+
+/** The body of a route's successful response. */
+export type ResponseOf<R extends Route> = Routes[R]['response'];
+
+/** The body that a route takes. */
+export type BodyOf<R extends Route> = 'body' extends keyof Routes[R]
+  ? Exclude<Routes[R]['body' & keyof Routes[R]], undefined>
+  : never;
+
+/** The query parameters of a route. Those that are null or undefined are left out. */
+export type QueryOf<R extends Route> = Routes[R] extends { query: infer Name extends string }
+  ? { readonly [N in Name]?: Query[string] }
+  : never;
+
+type Names<Path> = Path extends `${string}/:${infer Rest}`
+  ? Rest extends `${infer Name}/${infer Tail}`
+    ? Name | Names<`/${Tail}`>
+    : Rest
+  : never;
+
+type Input<R extends Route> = Pick<Routes[R], keyof Routes[R] & 'body'> & {
+  readonly query?: QueryOf<R> | undefined;
+} & ([Names<R>] extends [never]
+    ? unknown
+    : { readonly params: Readonly<Record<Names<R>, string | number>> });
+
+type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
+
+/** The argument of a call, which may be left out if nothing in it is required. */
+export type CallArguments<R extends Route, Options = Sending> =
+  object extends Input<R> ? [call?: Input<R> & Options] : [call: Input<R> & Options];
+
+/** The request of a call. Throws `invalid_argument` for a name that its path cannot hold. */
+export function requestOf(route: Route, call: object = {}): Request {
+  const {
+    params = {},
+    query,
+    body,
+    ...sending
+  } = call as Sending & {
+    readonly params?: Readonly<Record<string, string | number>>;
+    readonly query?: Query;
+    readonly body?: unknown;
+  };
+  const [method, pattern] = route.split(' ') as [Request['method'], string];
+  const all = { ...query };
+  const path = pattern.replaceAll(/:(\w+)/g, (_, name: string, at: number) => {
+    const value = params[name]!;
+    const parameter = pattern.includes(':', at + 1) ? undefined : ALSO_IN_QUERY[route];
+    // Only a pool's key may be empty.
+    const fits = value !== '.' && value !== '..' && (value !== '' || name !== 'key');
+    if (fits || parameter === undefined) return segment(value);
+    all[parameter] = value;
+    return '-';
+  });
+  return {
+    method,
+    path: path + queryString(all),
+    body: JSON.stringify(body),
+    repeat: method === 'GET' ? 'safe' : 'keyed',
+    ...sending,
+  };
+}
