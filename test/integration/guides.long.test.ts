@@ -33,7 +33,7 @@ const needsDatabase = (markdown: string) => markdown.includes('DATABASE_URL');
 async function emptyPlace(markdown: string, hasKafka = false) {
   const folder = mkdtempSync(join(tmpdir(), 'queen-ts-guide-'));
   const kafka = hasKafka && { QUEEN_KAFKA_EMBEDDED: true, QUEEN_KAFKA_GROUP_JOIN_DELAY_MS: 0 };
-  const env = { QUEEN_STRICT: 'true', ...kafka };
+  const env = { QUEEN_STRICT: 'true', QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32), ...kafka };
   const broker = await startBroker({ dir: join(folder, 'broker'), env });
   onTestFinished(async () => {
     await broker.close();

@@ -23,6 +23,9 @@ const PARTITIONS = ['a', 'b', 'c', 'd', 'e'];
 
 const isOpen = (job) => job.state === 'waiting';
 const hasFailed = (job) => !isOpen(job) && job.state !== 'completed';
+/** Whether no retry can complete it. */
+const isDoomed = (job) =>
+  job.state === 'failed' ? job.hasFailedChild && job.needs.some(isDoomed) : hasFailed(job);
 
 /**
  * A job `isHeld` outside its partition, or `waits` for its children in it. `needs` are its dependencies or children, and
@@ -231,7 +234,7 @@ class Run {
     if (failed.length === 0) return;
     const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5)];
     const { retried } = this.#plan({ kind: 'retryJob', id: job.id, dependents });
-    expect(retried).toBe(this.#reopen(job));
+    expect(retried).toBe(!isDoomed(job) && this.#reopen(job));
     const descendants = failed.filter((it) => it !== job && isOpen(it));
     if (retried && dependents) this.#reopenDependents(job, descendants);
   }

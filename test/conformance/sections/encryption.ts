@@ -1,5 +1,5 @@
 // §1.4 Encryption at rest, seen from outside: a queue that encrypts answers as any other. On a broker
-// without a key its messages are refused one by one, which every case here accepts, and nothing else.
+// without a key the option is refused, which every case here accepts, and nothing else.
 
 import { expect } from 'vitest';
 import { rule, uncheckedRule } from '../rule.ts';
@@ -11,15 +11,10 @@ import { VERBATIM_TEXT } from '../verbatim.ts';
 /** A rule about a queue that encrypts; `check` runs on brokers with a key. */
 function sealedRule(sentence: string, check: (scene: Scene) => Promise<void>): Rule {
   return rule(sentence, async (scene) => {
-    await scene.configure({ encryptionEnabled: true });
-    const probe = { queue: scene.name('probe'), options: { encryptionEnabled: true } };
-    await scene.post('/configure', probe);
-    const [verdict] = await scene.client.push([{ queue: probe.queue, payload: 'probe' }]);
-    if (verdict?.status === 'error') {
-      expect((verdict as unknown as Json)['code']).toBe('encryption_key_missing');
-      return;
-    }
-    await check(scene);
+    const body = { queue: scene.queue, options: { encryptionEnabled: true } };
+    const { status, text } = await scene.text('/configure', JSON.stringify(body));
+    if (status === 200) await check(scene);
+    else expect((JSON.parse(text) as Json)['code']).toBe('encryption_key_missing');
   });
 }
 

@@ -5,6 +5,7 @@ import { createTestBroker } from '@queen-ts/server/test-broker';
 import { expect, test } from 'vitest';
 import { startCli } from './fixture.ts';
 
+const KEY = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
 const PAYLOAD = '{"f":9.50,"2":"b: #\\n","id":12345678901234567890,"<<":[null]}';
 
 async function configured() {
@@ -106,7 +107,7 @@ test('a value that the broker lowers is shown as stored, and is no drift', async
 });
 
 test('encryption ends only if a file or a call says so', async () => {
-  const { run, queen } = await startCli();
+  const { run, queen } = await startCli(KEY);
   const isEncrypted = async () => (await queen.admin.getQueue('q')).options.encryptionEnabled;
   await queen.queue('q').config({ encryptionEnabled: true }).create();
   const input = '{ name: q, options: { leaseTime: 5 } }';
@@ -120,7 +121,7 @@ test('encryption ends only if a file or a call says so', async () => {
 });
 
 test('the broker also checks the options that a file resets', async () => {
-  const { run, queen } = await startCli({ QUEEN_ENCRYPTION_FORBID_OFF: 'true' });
+  const { run, queen } = await startCli({ ...KEY, QUEEN_ENCRYPTION_FORBID_OFF: 'true' });
   await queen.queue('q').config({ encryptionEnabled: true }).create();
   const input = '{ name: q, options: { encryptionEnabled: false } }';
   const { error } = await run('apply -f - --dry-run', { input });

@@ -22,7 +22,7 @@ export async function scene(mode, options = {}, env = {}, createBroker = createT
     vi.waitFor(async () => expect(await s.states(ids)).toBe(states));
   const next = (query = 'batch=1', queue = 'q') =>
     vi.waitUntil(async () => (await s.pop(query, queue))[0]);
-  /** Ends the next children. An outcome is a result, or `dlq`. */
+  /** Ends the next children. An outcome is a result, `failed` or `dlq`. */
   const finish = async (outcomes) => {
     for (const [id, outcome] of Object.entries(outcomes)) {
       const message = await vi.waitUntil(
@@ -31,7 +31,9 @@ export async function scene(mode, options = {}, env = {}, createBroker = createT
       );
       await s.ack(
         message,
-        outcome === 'dlq' ? { status: 'dlq', error: 'boom' } : { result: outcome },
+        ['failed', 'dlq'].includes(outcome)
+          ? { status: outcome, error: 'boom' }
+          : { result: outcome },
       );
     }
   };

@@ -96,6 +96,27 @@ describe.each(['ordered', 'pop'])('a pipeline in %s mode', (mode) => {
     expect((await s.job('a')).attempts).toBe(1);
   });
 
+  it('is not retried while a child or grandchild cannot run again', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [{ id: 'a', queue: 'q', partition: 'own', payload: 'a' }]);
+    await s.step(await s.next(), [child('b'), child('c')]);
+    await s.post('/jobs/c/cancel');
+    await s.finish({ b: 'dlq' });
+    await s.until('p a b c', 'failed failed failed cancelled');
+    for (const id of ['a', 'p']) expect((await s.post(`/jobs/${id}/retry`)).retried).toBe(false);
+    expect(await s.states('p a b')).toBe('failed failed failed');
+  });
+
+  it('lists the children that await a retry', async () => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a'), child('b'), child('c')]);
+    await s.finish({ a: 'failed', b: 'dlq' });
+    const { jobs } = await s.get('/jobs?parent=p&retrying=true');
+    expect(jobs.map(({ id }) => id)).toEqual(['a']);
+  });
+
   it('gets the errors with the results on request', async () => {
     const s = await scene(mode);
     await s.submit('p');

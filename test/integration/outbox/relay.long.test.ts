@@ -162,10 +162,11 @@ test('refused rows hold up only their partitions, are shown, and can be mended o
   const { relay, add, left, stored, pool, run, database, errors, queen } = await start({
     QUEEN_MAX_BODY_BYTES: 200_000,
   });
-  await queen.queue('secret').config({ encryptionEnabled: true }).create();
+  await queen.queue('source').create();
+  await queen.queue('reader').config({ from: 'source' }).create();
   await add('a', 'first', 'x'.repeat(300_000), ...range(1200));
   await pool.query(`INSERT INTO queen_outbox.queen_outbox (queue, partition, payload, headers)
-    VALUES ('q', 'b', '0', '{"it''s":1}'), ('secret', 'b', '0', null)`);
+    VALUES ('q', 'b', '0', '{"it''s":1}'), ('reader', 'b', '0', null)`);
   await add('b', 1);
   const large = range(5).map((i) => String(i).repeat(150_000));
   await add('c', ...large);
@@ -175,7 +176,7 @@ test('refused rows hold up only their partitions, are shown, and can be mended o
   await eventually('the gauge', () => running.metrics().includes('refused_rows 3\n'));
   expect([await stored(), await stored('b'), await stored('c')]).toEqual([['first'], [], large]);
   expect((await run(`outbox status --database ${database}`)).out).toMatch(
-    /Refused: +3\n[^]*too_large[^]*it's[^]*encrypt/,
+    /Refused: +3\n[^]*too_large[^]*it's[^]*read/,
   );
   expect(errors).toEqual(Array(3).fill(expect.stringContaining('refused')));
   await pool.query(
@@ -199,9 +200,10 @@ test('a long line behind a refused row does not slow other partitions down', asy
 
 test('a queue that refuses thousands of partitions does not hold up another', async () => {
   const { relay, add, left, pool, queen } = await start();
-  await queen.queue('secret').config({ encryptionEnabled: true }).create();
+  await queen.queue('source').create();
+  await queen.queue('reader').config({ from: 'source' }).create();
   await pool.query(
-    `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT 'secret', generate_series(1, 5000), '0'`,
+    `INSERT INTO queen_outbox.queen_outbox (queue, partition, payload) SELECT 'reader', generate_series(1, 5000), '0'`,
   );
   await add('a', ...range(1500));
   await relay();

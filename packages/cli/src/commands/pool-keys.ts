@@ -118,7 +118,7 @@ function addBusiest(parent: Command, context: CliContext): void {
             { header: 'KEY', value: (row) => keyText(row.key) },
             { header: 'SLOTS', value: (row) => row.slots },
             { header: 'READY', value: (row) => row.ready },
-            { header: 'WAIT', value: (row) => formatDuration(row.waitMs / 1000) },
+            { header: 'UNSERVED', value: (row) => formatDuration(row.waitMs / 1000) },
             { header: 'HELD-BY', value: (row) => row.heldBy },
             { header: 'CONCURRENCY', value: (row) => row.concurrency },
             { header: 'RATE', value: (row) => rateText(row.rate) },
@@ -159,8 +159,10 @@ async function show({ queen, out }: Session, pool: string, key: string): Promise
     ['Weight', use.weight],
     ['Override', use.hasOverride ? 'yes' : 'no'],
     ['Ready', use.ready],
-    ['Wait', formatDuration(use.waitMs / 1000)],
+    ['Without a delivery for', formatDuration(use.waitMs / 1000)],
     ['Held by', use.heldBy ?? undefined],
+    ['Held in queue', use.heldIn?.queue],
+    ['Held in group', use.heldIn?.group ?? undefined],
     ['Paused', use.pause ? pauseText(use.pause) : undefined],
   ]);
   out.section(use.holders, [

@@ -164,6 +164,7 @@ function addReads(parent: Command, context: CliContext): void {
           ['Last run', schedule.lastRunAt ?? 'never'],
           ['Runs', schedule.runs],
           ['Manual runs', schedule.manualRuns ?? 0],
+          ['Last manual run', schedule.lastManualRunAt],
           ['Last error', schedule.lastError ?? undefined],
           ['Warning', schedule.warning],
           ['Headers', schedule.headers],

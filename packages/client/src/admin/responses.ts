@@ -216,7 +216,15 @@ export interface Routes {
   'POST /api/v1/feed': { body: FeedBody; response: FeedPage };
   'POST /api/v1/jobs': { body: JobsBody; response: SubmittedJobs };
   'GET /api/v1/jobs': {
-    query: 'queue' | 'state' | 'partition' | 'partitionPrefix' | 'parent' | 'after' | 'limit';
+    query:
+      | 'queue'
+      | 'state'
+      | 'partition'
+      | 'partitionPrefix'
+      | 'parent'
+      | 'retrying'
+      | 'after'
+      | 'limit';
     response: JobList;
   };
   'DELETE /api/v1/jobs': {
@@ -437,8 +445,6 @@ export interface Caller {
   readonly clusterAccess: boolean;
   /** The `exp` claim, in seconds since the epoch. */
   readonly expiresAt: number | null;
-  /** True: this node has no encryption key, so it refuses pushes to queues that encrypt. */
-  readonly refusesEncrypted: boolean;
   /** `QUEEN_MAX_BODY_BYTES`, `QUEEN_MAX_HEADERS` and `QUEEN_MAX_HEADER_BYTES` of this node. */
   readonly pushLimits?: {
     readonly bodyBytes: number;
@@ -574,7 +580,18 @@ export interface Explanation {
     /** Empty for the partitions whose names do not match the pattern. */
     key: string;
     slots: number;
-    heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
+    heldBy:
+      | 'paused'
+      | 'concurrency'
+      | 'rate'
+      | 'totalConcurrency'
+      | 'totalRate'
+      | 'groupPause'
+      | 'groupConcurrency'
+      | 'groupRate'
+      | null;
+    /** The group, if `heldBy` is its pause or limit. */
+    heldIn?: { queue: string; group: string | null };
     /** Slots: leased partitions, or in pop mode leased messages. */
     concurrency: number | null;
     rate: Rate | null;
@@ -1234,7 +1251,18 @@ export type PoolKey = {
   ready: number;
   /** For how long it has had such partitions without a delivery. */
   waitMs: number;
-  heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
+  heldBy:
+    | 'paused'
+    | 'concurrency'
+    | 'rate'
+    | 'totalConcurrency'
+    | 'totalRate'
+    | 'groupPause'
+    | 'groupConcurrency'
+    | 'groupRate'
+    | null;
+  /** The group, if `heldBy` is its pause or limit. */
+  heldIn?: { queue: string; group: string | null };
   /** Slots: leased partitions, or in pop mode leased messages. */
   concurrency: number | null;
   rate: Rate | null;
@@ -1257,7 +1285,18 @@ export type PoolKeyDetail = {
   ready: number;
   /** For how long it has had such partitions without a delivery. */
   waitMs: number;
-  heldBy: 'paused' | 'concurrency' | 'rate' | 'totalConcurrency' | 'totalRate' | null;
+  heldBy:
+    | 'paused'
+    | 'concurrency'
+    | 'rate'
+    | 'totalConcurrency'
+    | 'totalRate'
+    | 'groupPause'
+    | 'groupConcurrency'
+    | 'groupRate'
+    | null;
+  /** The group, if `heldBy` is its pause or limit. */
+  heldIn?: { queue: string; group: string | null };
   /** Slots: leased partitions, or in pop mode leased messages. */
   concurrency: number | null;
   rate: Rate | null;
@@ -1643,6 +1682,8 @@ export interface ScheduleDetail {
   readonly runs: number;
   /** Runs that were started by hand. Absent before the first. */
   readonly manualRuns?: number;
+  /** The last run that was started by hand. */
+  readonly lastManualRunAt?: string;
   /** Failed attempts to fire the next run. */
   readonly attempts: number;
   /** The cause of the last failed attempt. */
@@ -1710,6 +1751,8 @@ export interface ScheduleRow {
   readonly runs: number;
   /** Runs that were started by hand. Absent before the first. */
   readonly manualRuns?: number;
+  /** The last run that was started by hand. */
+  readonly lastManualRunAt?: string;
   /** Failed attempts to fire the next run. */
   readonly attempts: number;
   /** The cause of the last failed attempt. */

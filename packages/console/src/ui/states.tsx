@@ -79,6 +79,7 @@ export function Loading(): ReactNode {
 export function Empty(props: {
   readonly title: string;
   readonly code?: string;
+  readonly actions?: ReactNode;
   readonly children?: ReactNode;
 }): ReactNode {
   const setup = `import { Queen } from 'queen-ts';\n\nconst queen = new Queen(${literal(BROKER_URL)});\n`;
@@ -86,6 +87,7 @@ export function Empty(props: {
     <div className="empty">
       <h3>{props.title}</h3>
       {props.children && <p className="muted">{props.children}</p>}
+      {props.actions && <div className="empty-actions">{props.actions}</div>}
       {props.code && <Code text={setup + props.code} />}
     </div>
   );

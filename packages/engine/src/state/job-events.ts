@@ -87,8 +87,8 @@ export interface JobEvents {
   gaveUp(message: GroupMessage, error: string, letter: number): void;
   /** A dead letter's copy is now the newest message of a partition. */
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
-  /** Whether an open job has the key of the caller's job `id`. */
-  isKeyTaken(id: string): boolean;
+  /** Whether an open job has the key of the caller's job `id`, or a child of that job is lost. */
+  cannotRunAgain(id: string): boolean;
   /** Whether a message must be kept from a group. */
   isCancelled(at: GroupAt, offset: number): boolean;
   /** The first offset of a range that is a cancelled job for the group, or else the end of what was searched. */

@@ -1,6 +1,7 @@
 // A test broker whose requests name their tenant in the trusted header.
 
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
+import { ScopedBroker } from '../api/tenancy/scoped-broker.ts';
 import { createTestBroker } from '../embedded/test-broker/create-test-broker.ts';
 import { fullPath } from './callers.ts';
 
@@ -58,4 +59,11 @@ export async function tenantBroker(
     advance: (durationMs) => broker.clock.advance(durationMs),
     metrics: async () => (await broker.fetch('/metrics/prometheus')).text(),
   };
+}
+
+/** Turns encryption on for a tenant's queue also if the node has no key, as if another node had done so. */
+export async function encryptQueue(send: Send, queue: string): Promise<void> {
+  const encrypts = vi.spyOn(ScopedBroker.prototype, 'encrypts').mockReturnValue(true);
+  await send('POST', '/configure', { queue, options: { encryptionEnabled: true } });
+  encrypts.mockRestore();
 }

@@ -125,11 +125,12 @@ export function truthCases(scene: () => Scene): void {
     for (const key of ['a', 'b']) await queen.admin.pausePoolKey('pool', key);
     await queen.admin.pauseGroup('q', 'g');
     const page = await open(at('pools', 'pool'));
-    await expectText(rowsOf(page, 'Keys'), 'the pause of g on q');
+    await expectText(rowsOf(page, 'Keys'), 'Group paused g on q');
     await link(page, 'Paused').click();
     await expectText(rowsOf(page, 'Keys'), /^a 0 .*Paused.* b 0 .*Paused/);
     await page.getByLabel('Exact key').fill('bussy-1');
     await expectText(card(page, 'Keys'), 'Nothing uses this key');
+    expect(await rowsOf(page, 'Keys').count()).toBe(0);
     const first = await queen.admin.listPoolKeys('pool', { paused: true, limit: 1 });
     const second = await queen.admin.listPoolKeys('pool', { paused: true, after: first.next });
     expect([first.keys, second.keys]).toMatchObject([[{ key: 'a' }], [{ key: 'b' }]]);

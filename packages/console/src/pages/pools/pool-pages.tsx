@@ -1,6 +1,6 @@
 // The pools, and one pool with its busiest keys.
 
-import type { FlowControl, Pool, PoolKey } from '@queen-ts/client';
+import type { Pool, PoolKey } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { useAccess } from '../../app/access.ts';
@@ -16,7 +16,6 @@ import { CursorPager, PAGE_SIZE, Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Badge, Count, Id, NameLink, None, RelativeTime, Text } from '../../ui/values.tsx';
 import { rateText } from '../flow-control/limits.tsx';
-import { useFlowControlList } from '../flow-control/pauses.tsx';
 import { KeyActions } from './key-actions.tsx';
 
 const CODE = `await queen.admin.setPool('llm', { key: '{key}/*', groups: [{ queue: 'pages', group: 'workers' }] });`;
@@ -27,6 +26,9 @@ const HELD_BY: Readonly<Record<NonNullable<PoolKey['heldBy']>, string>> = {
   rate: 'Its rate',
   totalConcurrency: 'Total concurrency',
   totalRate: 'Total rate',
+  groupPause: 'Group paused',
+  groupConcurrency: 'Group’s concurrency',
+  groupRate: 'Group’s rate',
 };
 
 const POOL_COLUMNS: readonly Column<Pool>[] = [
@@ -71,6 +73,7 @@ const KEY_COLUMNS: readonly Column<PoolKey>[] = [
     cell: ({ rate }) => (rate ? `${formatCount(rate.count)} in ${rate.perMs / 1000} s` : <None />),
   },
   { header: 'Weight', kind: 'number', isOptional: true, cell: ({ weight }) => weight },
+  { header: 'Held back by', cell: (use) => <HeldBy use={use} /> },
 ];
 
 const GROUP_COLUMNS: readonly Column<Pool['groups'][number]>[] = [
@@ -170,7 +173,6 @@ export function PoolPage({ name }: { readonly name: string }): ReactNode {
 
 function Keys({ pool }: { readonly pool: Pool }): ReactNode {
   const { key: wanted, paused, after } = useAddress().params;
-  const groupHolds = groupHoldsOf(pool, useFlowControlList()?.items ?? []);
   const list = useQuery({
     queryKey: ['pool-keys', pool.name, wanted, paused, after],
     queryFn: async () => {
@@ -185,11 +187,7 @@ function Keys({ pool }: { readonly pool: Pool }): ReactNode {
     kind: 'actions',
     cell: (use) => <KeyActions pool={pool} use={use} />,
   };
-  const heldBy: Column<PoolKey> = {
-    header: 'Held back by',
-    cell: (use) => <HeldBy use={use} groupHolds={groupHolds} />,
-  };
-  const columns = [...KEY_COLUMNS, heldBy, useAccess().can('write') && actions];
+  const columns = [...KEY_COLUMNS, useAccess().can('write') && actions];
   return (
     <>
       {list.data && (
@@ -205,22 +203,20 @@ function Keys({ pool }: { readonly pool: Pool }): ReactNode {
       )}
       <Card title="Keys" tools={<KeyFilters pool={pool} />}>
         <Loaded query={list}>
-          {({ keys, next = null }) => (
-            <>
-              {wanted && keys.some(isUnused) && (
-                <Notice tone="warning" title="Nothing uses this key">
-                  It has no ready partition, slot, pause or limit of its own. Check its spelling
-                  before you change it.
-                </Notice>
-              )}
-              {keys.length > 0 ? (
-                <Table label="Keys" columns={columns} rows={keys} rowKey={({ key }) => key} />
-              ) : (
-                <Empty title={paused ? 'No key is paused' : 'No key is active'} />
-              )}
-              <CursorPager summary={plural(keys.length, 'key')} next={next} />
-            </>
-          )}
+          {({ keys, next = null }) =>
+            wanted && keys[0]?.key === wanted && isUnused(keys[0]) ? (
+              <UnusedKey pool={pool} use={keys[0]} />
+            ) : (
+              <>
+                {keys.length > 0 ? (
+                  <Table label="Keys" columns={columns} rows={keys} rowKey={({ key }) => key} />
+                ) : (
+                  <Empty title={paused ? 'No key is paused' : 'No key is active'} />
+                )}
+                <CursorPager summary={plural(keys.length, 'key')} next={next} />
+              </>
+            )
+          }
         </Loaded>
       </Card>
     </>
@@ -250,31 +246,28 @@ function isUnused({ slots, ready, pause, hasOverride }: PoolKey): boolean {
   return slots + ready === 0 && pause === null && !hasOverride;
 }
 
-/** The pauses and limits that the groups of a pool have outside of it. */
-function groupHoldsOf({ groups }: Pool, controls: readonly FlowControl[]): string[] {
-  return controls.flatMap(({ queue, group, pause, rate, partitionRate, maxInFlight, inFlight }) => {
-    const isInPool = groups.some(
-      (it) => it.queue === queue && (group === null || group === (it.group ?? QUEUE_MODE)),
-    );
-    const name = group === null ? queue : `${groupLabel(group)} on ${queue}`;
-    if (!isInPool) return [];
-    if (pause) return `the pause of ${name}`;
-    if (inFlight >= (maxInFlight ?? Infinity)) return `the in-flight limit of ${name}`;
-    return (rate ?? partitionRate) ? `the rate of ${name}` : [];
-  });
+/** The broker knows no list of keys, so this may be a typing error or a customer who is yet to come. */
+function UnusedKey({ pool, use }: { readonly pool: Pool; readonly use: PoolKey }): ReactNode {
+  return (
+    <Empty title="Nothing uses this key" actions={<KeyActions pool={pool} use={use} />}>
+      It has no ready partition, slot, pause or limit of its own. Check its spelling before you set
+      it up in advance.
+    </Empty>
+  );
 }
 
-function HeldBy(props: { readonly use: PoolKey; readonly groupHolds: string[] }): ReactNode {
-  const { heldBy, pause } = props.use;
-  if (pause === null && heldBy !== null) return <Badge tone="info">{HELD_BY[heldBy]}</Badge>;
-  // The broker does not say in which of the groups a key waits.
-  if (pause === null && props.groupHolds.length > 0)
-    return <Text>{`Subject to ${props.groupHolds.join(', ')}`}</Text>;
-  if (pause === null) return <None />;
+function HeldBy({ use: { heldBy, heldIn, pause } }: { readonly use: PoolKey }): ReactNode {
+  if (heldBy === null) return <None />;
+  const group = heldIn?.group ?? QUEUE_MODE;
   return (
     <>
-      <Badge tone="warning">Paused</Badge>{' '}
-      {pause.until !== null && (
+      <Badge tone={pause || heldBy === 'groupPause' ? 'warning' : 'info'}>{HELD_BY[heldBy]}</Badge>{' '}
+      {heldIn && (
+        <NameLink href={links.group(group, heldIn.queue)}>
+          {`${groupLabel(group)} on ${heldIn.queue}`}
+        </NameLink>
+      )}
+      {pause?.until && (
         <span className="muted">
           resumes <RelativeTime value={pause.until} />
         </span>

@@ -5,7 +5,6 @@ import { hasRetention, QUEUE_OPTION_ROWS as ROWS } from '@queen-ts/client/intern
 import type { QueueDetail, QueueOptionRow } from '@queen-ts/client/internal';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
-import { useAccess } from '../../app/access.ts';
 import { queen } from '../../broker/client.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
 import { Field } from '../../ui/fields.tsx';
@@ -93,14 +92,7 @@ function EditDialog(props: { queue: string; option: Option }): ReactNode {
   const { queue, option } = props;
   const mayDelete = ROWS[option.name].mayRemove === true;
   const [text, setText] = useState(option.value);
-  const { refusesEncrypted } = useAccess().caller;
   const run = async (): Promise<string> => {
-    const isTurnedOn =
-      option.name === 'encryptionEnabled' && !/^\s*"?(false|0|null|)"?\s*$/i.test(text);
-    if (isTurnedOn && refusesEncrypted)
-      throw new Error(
-        'Nothing was changed: this node has no key, so every push would fail. Set QUEEN_ENCRYPTION_KEY on every node first.',
-      );
     const { options } = await queen
       .queue(queue)
       .config({ [option.name]: parseValue(text) })

@@ -31,6 +31,7 @@ import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
 import { isKeyTaken } from './catch-up.ts';
+import { hasLostChild } from './dependencies/lost-children.ts';
 import { marksOf, startJobs } from './deliveries.ts';
 import { holdSuspended, unsuspendedEnd } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
@@ -427,9 +428,10 @@ export class JobTracker implements JobEvents {
     });
   }
 
-  isKeyTaken(id: string): boolean {
-    const job = this.#jobs.find(this.#context.scope.tenant, id);
-    return job !== undefined && isKeyTaken(this.#context, job);
+  cannotRunAgain(id: string): boolean {
+    const context = this.#context;
+    const job = this.#jobs.find(context.scope.tenant, id);
+    return job !== undefined && (hasLostChild(context.state, job) || isKeyTaken(context, job));
   }
 
   isCancelled(at: GroupAt, offset: number): boolean {

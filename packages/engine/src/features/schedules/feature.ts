@@ -18,7 +18,8 @@ export const SCHEDULES: EngineFeature = {
     schedulePut: {
       apply(state, effect) {
         const schedules = state.feature(Schedules);
-        schedules.put(effect.key, { ...effect, manualRuns: schedules.get(effect.key)?.manualRuns });
+        const { manualRuns, lastManualMs } = schedules.get(effect.key) ?? {};
+        schedules.put(effect.key, { ...effect, manualRuns, lastManualMs });
       },
       livePayload: null,
     },

@@ -1,7 +1,7 @@
 // Creates, changes, pauses, runs and deletes schedules. Every refusal comes before the first effect.
 
 import { formatUuid } from '@queen-ts/base';
-import { isGranted, scheduleTxn, SEALING } from '@queen-ts/protocol';
+import { isGranted, scheduleTxn, SEALING, versionOfCapability } from '@queen-ts/protocol';
 import type {
   OutcomeFor,
   PutScheduleCommand,
@@ -128,7 +128,14 @@ function runNow(context: PlanContext, name: string, row: ScheduleRow): ScheduleO
   if ('kind' in run) return run;
   noteRun(context, name, row);
   const key = tableKey(context.scope.tenant, name);
-  context.emit({ kind: 'scheduleManualRuns', key, manualRuns: (row.manualRuns ?? 0) + 1 });
+  const { state } = context;
+  const isDated = state.clusterVersion >= versionOfCapability('manualRunDates');
+  context.emit({
+    kind: 'scheduleManualRuns',
+    key,
+    manualRuns: (row.manualRuns ?? 0) + 1,
+    ...(isDated && { lastManualMs: cycleDateMs(state) }),
+  });
   context.mention(row.definition.queue, row.definition.partition);
   return { ...outcomeOf('queued', row), transactionId, jobId: run.jobId };
 }

@@ -12,7 +12,13 @@ import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 
-const FLAG = { PAUSED: 1, HAS_PRODUCER: 2, HAS_MANUAL_RUNS: 4, SUBMITS_JOB: 8 } as const;
+const FLAG = {
+  PAUSED: 1,
+  HAS_PRODUCER: 2,
+  HAS_MANUAL_RUNS: 4,
+  SUBMITS_JOB: 8,
+  HAS_LAST_MANUAL: 16,
+} as const;
 
 /**
  * The first time after `afterMs` that a cron expression matches in a zone, in milliseconds since the epoch.
@@ -91,13 +97,14 @@ export class Schedules {
 }
 
 function encodeSchedule(writer: ByteWriter, row: ScheduleRow): Uint8Array {
-  const { progress, definition, manualRuns } = row;
+  const { progress, definition, manualRuns, lastManualMs } = row;
   const { producerSub } = definition;
   writer.clear();
   writer.u8(
     (progress.isPaused ? FLAG.PAUSED : 0) |
       (producerSub === undefined ? 0 : FLAG.HAS_PRODUCER) |
       (manualRuns === undefined ? 0 : FLAG.HAS_MANUAL_RUNS) |
+      (lastManualMs === undefined ? 0 : FLAG.HAS_LAST_MANUAL) |
       (row.submitsJob ? FLAG.SUBMITS_JOB : 0),
   );
   writer.varint(progress.attempts);
@@ -120,6 +127,7 @@ function encodeSchedule(writer: ByteWriter, row: ScheduleRow): Uint8Array {
     writer.raw(bytes);
   }
   if (manualRuns !== undefined) writer.varint(manualRuns);
+  if (lastManualMs !== undefined) writer.varint(lastManualMs);
   const { overlap } = row;
   if (overlap !== undefined) {
     for (const number of [overlap.partition, overlap.offset, overlap.skipped])
@@ -157,6 +165,7 @@ export function decodeSchedule({ value }: Row): ScheduleRow {
       payload: reader.raw(reader.varint()),
     },
     ...((flags & FLAG.HAS_MANUAL_RUNS) !== 0 && { manualRuns: reader.varint() }),
+    ...((flags & FLAG.HAS_LAST_MANUAL) !== 0 && { lastManualMs: reader.varint() }),
     ...((flags & FLAG.SUBMITS_JOB) !== 0 && { submitsJob: true }),
     ...(reader.remaining > 0 && {
       overlap: { partition: reader.varint(), offset: reader.varint(), skipped: reader.varint() },

@@ -101,6 +101,7 @@ export const SCHEDULE: fc.Arbitrary<ScheduleRow> = recordOf({
   ),
   submitsJob: maybe(fc.constant(true)),
   manualRuns: maybe(UINT),
+  lastManualMs: maybe(UINT),
 });
 
 export const TIMER_ROW: fc.Arbitrary<TimerRow> = recordOf(

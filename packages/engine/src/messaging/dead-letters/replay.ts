@@ -35,7 +35,7 @@ export function planReplayDeadLetter(
   const row = deadLetterRow(state, command.id);
   const partitionRow = row === 0 ? 0 : state.deadLetters.partitionRow.get(row);
   const source = context.scope.queueOf(partitionRow);
-  if (source === undefined || context.jobs.isKeyTaken(command.job ?? '')) return gone(command);
+  if (source === undefined || context.jobs.cannotRunAgain(command.job ?? '')) return gone(command);
   const record = readDeadLetter(state, row);
   const queue = command.queue ?? source.name;
   const home = state.partitions.names.nameText(partitionRow);

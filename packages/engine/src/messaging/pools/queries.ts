@@ -1,6 +1,7 @@
 // Reads pools, and what their keys use.
 
 import { decodeUtf8 } from '@queen-ts/base';
+import { versionOfCapability } from '@queen-ts/protocol';
 import type {
   CommandOf,
   KeyOverride,
@@ -26,6 +27,7 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { chargeWork } from '../../state/work.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { walk } from '../pop/candidates.ts';
+import { groupHoldsOf } from './group-holds.ts';
 import { keyOfPartition, seesPool } from './plan.ts';
 
 /** The keys that one step compares, and the partitions of each group that the first step walks. */
@@ -107,7 +109,14 @@ export function planReadPoolKeys(
   context: PlanContext,
   command: CommandOf<'readPoolKeys'>,
 ): OutcomeFor<'readPoolKeys'> {
-  return changingPools(context.state, () => stepOverKeys(context, command, true));
+  const { state, scope } = context;
+  return changingPools(state, () => {
+    const outcome = stepOverKeys(context, command, true);
+    if (!outcome.isFound || state.clusterVersion < versionOfCapability('groupHolds'))
+      return outcome;
+    const pool = state.feature(RunningPools).get({ tenant: scope.tenant, name: command.pool })!;
+    return { ...outcome, groupHolds: groupHoldsOf(state, pool, outcome.keys) };
+  });
 }
 
 /** The same on a standby or a fenced source. Neither delivers, so it knows the slots and no ready partitions. */

@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterVersionOf, commandKinds } from '../../commands/command-traits.ts';
 import { QUEUE_OPTION_LIST } from '../../messaging/queues/queue-options.ts';
-import { FEATURE_COMMANDS } from '../feature-records.ts';
 import { capabilitiesAt, CAPABILITY_VERSIONS } from './capabilities.ts';
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from './feature.ts';
 
@@ -32,21 +31,17 @@ test('an entry of the table is listed last, from its version on', () => {
 });
 
 test('no command needs a version that this build lacks', () => {
-  const versions = commandKinds().map((kind) => clusterVersionOf({ kind, acks: [], options: {} }));
+  const versions = commandKinds().map((kind) =>
+    clusterVersionOf({ kind, acks: [], ops: [], options: {} }),
+  );
   expect(Math.min(...versions)).toBe(CLUSTER_VERSION_MIN);
   expect(Math.max(...versions)).toBeLessThanOrEqual(CLUSTER_VERSION_MAX);
 });
 
 test('a command needs the version of its trait, and a transaction that of its parts', () => {
-  const traits = FEATURE_COMMANDS.find(({ kind }) => kind === 'kv');
-  pretend(traits, 'clusterVersion', ({ ops }) => (ops.length > 0 ? NEXT : CLUSTER_VERSION_MIN));
-  const [plain, newer] = [[], [{}]].map((ops) => ({ kind: 'kv', ops }));
+  const [plain, newer] = [{}, { keepTtl: true }].map((op) => ({ kind: 'kv', ops: [op] }));
   const transaction = { kind: 'transaction', acks: [], riders: [newer] };
-  expect([plain, newer, transaction].map(clusterVersionOf)).toEqual([
-    CLUSTER_VERSION_MIN,
-    NEXT,
-    NEXT,
-  ]);
+  expect([plain, newer, transaction].map(clusterVersionOf)).toEqual([CLUSTER_VERSION_MIN, 8, 8]);
 });
 
 test('a queue option needs the version of its capability only to be turned on', () => {

@@ -100,6 +100,8 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   ephemeralTotals: 8,
   duplicateFires: 8,
   keptExpiry: 8,
+  manualRunDates: 8,
+  groupHolds: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

@@ -106,19 +106,31 @@ const HOLDER = field.struct({
 /** A partition whose lease or receipts take slots. */
 export type SlotHolder = ReturnType<typeof HOLDER.load>;
 
-const READ_KEYS_OUTCOME = storedRecord('readPoolKeys', {
-  isFound: field.boolean,
-  slots: field.uint,
-  /** The keys that have slots or ready partitions. */
-  activeKeys: field.uint,
-  /** False while the leader is still finding the ready partitions. */
-  isComplete: field.boolean,
-  keys: field.list(KEY_USE),
-  /** Only for one key: some of its holders. */
-  holders: field.list(HOLDER),
-  /** Where the search goes on, and the rows of the busiest keys so far. */
-  next: field.optional(field.struct({ row: field.uint, best: field.list(field.uint) })),
+/** A group in which a key has ready partitions, and which its own pause or limit holds back. */
+const GROUP_HOLD = field.struct({
+  key: field.text,
+  queue: field.text,
+  group: field.text,
+  reason: field.oneOf('groupPause', 'groupConcurrency', 'groupRate'),
 });
+
+const READ_KEYS_OUTCOME = storedRecord(
+  'readPoolKeys',
+  {
+    isFound: field.boolean,
+    slots: field.uint,
+    /** The keys that have slots or ready partitions. */
+    activeKeys: field.uint,
+    /** False while the leader is still finding the ready partitions. */
+    isComplete: field.boolean,
+    keys: field.list(KEY_USE),
+    /** Only for one key: some of its holders. */
+    holders: field.list(HOLDER),
+    /** Where the search goes on, and the rows of the busiest keys so far. */
+    next: field.optional(field.struct({ row: field.uint, best: field.list(field.uint) })),
+  },
+  { groupHolds: field.list(GROUP_HOLD) },
+);
 
 /** Reads the busiest keys of a pool, or one key. It is a command because only the leader knows what is ready. */
 export interface ReadPoolKeysCommand {

@@ -76,10 +76,11 @@ const SCHEDULE_PROGRESS = storedRecord('scheduleProgress', {
 
 const SCHEDULE_OVERLAP = storedRecord('scheduleOverlap', { key: field.bytes, overlap: OVERLAP });
 
-const SCHEDULE_MANUAL_RUNS = storedRecord('scheduleManualRuns', {
-  key: field.bytes,
-  manualRuns: field.uint,
-});
+const SCHEDULE_MANUAL_RUNS = storedRecord(
+  'scheduleManualRuns',
+  { key: field.bytes, manualRuns: field.uint },
+  { lastManualMs: field.uint },
+);
 
 const SCHEDULE_DELETE = storedRecord('scheduleDelete', { key: field.bytes });
 
@@ -95,6 +96,8 @@ const SCHEDULE_ROWS = storedRecord('scheduleRows', { rows: field.bytes });
 /** A schedule as it is stored. */
 export type ScheduleRow = Omit<RecordOf<typeof SCHEDULE_PUT>, 'kind' | 'key'> & {
   readonly manualRuns?: number | undefined;
+  /** The date of the last manual run. */
+  readonly lastManualMs?: number | undefined;
 };
 
 /** What a schedule sends, where to and when. */

@@ -40,6 +40,7 @@ import { ModeBody } from '../pop-mode/schemas.ts';
 import { readQuotaBody } from '../quotas/quota-body.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
 import { readKafkaConfigs } from './kafka-configs.ts';
+import { refuseEncryptionWithoutKey } from './missing-key.ts';
 import { Where } from '../fields.ts';
 
 const bodyOf = (route: string) => z.unknown().optional().describe(`A body of \`${route}\`.`);
@@ -176,6 +177,7 @@ async function checkQueue(edge: Edge, body: Uint8Array): Promise<boolean> {
       : options.kafkaPartitions &&
         refuseLaneCount(queue, before?.kafkaPartitions ?? 0, options.kafkaPartitions);
   if (refusal) throw new BrokerError(refusal.code, refusal.message);
+  refuseEncryptionWithoutKey(edge, command);
   await refuseUnconfirmedCleanup(edge, command, body);
   return before !== undefined;
 }

@@ -13,6 +13,7 @@ import { withBody } from '../../http/body/with-body.ts';
 import type { Handler } from '../route.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
 import { warnOfConflict, warnOfMissingNamespace } from './conflicts.ts';
+import { refuseEncryptionWithoutKey } from './missing-key.ts';
 import { readRoute } from '@queen-ts/engine';
 import { readState } from '../control.ts';
 
@@ -39,6 +40,7 @@ async function configure(
   const command = parseConfigure(body, context, findings);
   reportFindings(exchange, findings, body);
   if (command.kind === 'refused') return refusalResponse(command, edge.counters);
+  refuseEncryptionWithoutKey(edge, command);
   await refuseUnconfirmedCleanup(edge, command, body);
   const outcome = await edge.broker.submit(
     command,

@@ -21,7 +21,7 @@ const post = (body) => ({
 });
 
 test('each change that turns encryption off gets a warning and a log line, and no other does', async () => {
-  const { app, lines, driver } = engineEdge();
+  const { app, lines, driver } = engineEdge({ encryptionKey: new Uint8Array(32) });
   const configure = (body) => app.request(PATH, post({ queue: 'q', ...body }));
   for (const off of WAYS_OFF) {
     for (const body of [off, ON, { options: { leaseTime: 9 } }])
@@ -40,7 +40,7 @@ test('a setting refuses those changes, also in a check @slow', async () => {
   await using broker = await startBroker({
     dir,
     port: 0,
-    env: { QUEEN_ENCRYPTION_FORBID_OFF: true },
+    env: { QUEEN_ENCRYPTION_FORBID_OFF: true, QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) },
   });
   const send = async (body, path = PATH) => (await fetch(broker.url + path, post(body))).json();
   await send({ queue: 'q', ...ON });
@@ -55,4 +55,16 @@ test('a setting refuses those changes, also in a check @slow', async () => {
   const other = { queue: 'q', options: { leaseTime: 9 } };
   expect(await send({ configure: other }, `${PATH}/check`)).toMatchObject({ valid: true });
   expect(await send(other)).toMatchObject(ON);
+});
+
+test('a node without a key refuses to turn encryption on, also in a check', async () => {
+  const { send, driver } = engineEdge();
+  const on = { queue: 'q', ...ON };
+  const refusal = { status: 400, body: { code: 'encryption_key_missing' } };
+  expect(await send('POST', PATH, on)).toMatchObject(refusal);
+  expect(await send('POST', `${PATH}/check`, { configure: on })).toMatchObject(refusal);
+  expect(driver.engine.encrypts('q')).toBe(false);
+  await engineEdge({ storesPlaintextWithoutKey: true }, driver).send('POST', PATH, on);
+  expect(driver.engine.encrypts('q')).toBe(true);
+  expect((await send('POST', PATH, on)).status).toBe(200);
 });

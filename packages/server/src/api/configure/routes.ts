@@ -61,6 +61,7 @@ const ROUTES: readonly RouteRecord[] = [
       'bad_source',
       'route_loop',
       'reading_queue',
+      'encryption_key_missing',
     ],
     handler: configureHandler,
   },
@@ -89,6 +90,7 @@ const ROUTES: readonly RouteRecord[] = [
       'too_many_sources',
       'route_loop',
       'not_configured',
+      'encryption_key_missing',
     ],
     handler: (edge) =>
       bodyHandler(edge, (exchange, body) => checkConfiguration(edge, exchange, body)),

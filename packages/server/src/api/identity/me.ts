@@ -35,7 +35,6 @@ export function meHandler({ accessControl, config }: Edge): Handler {
       grants: principal.grants === undefined ? null : [...principal.grants],
       clusterAccess: !isConfined(principal),
       expiresAt: expiresAtSeconds === Infinity ? null : expiresAtSeconds,
-      refusesEncrypted: config.encryptionKey === undefined && !config.storesPlaintextWithoutKey,
       pushLimits,
     } satisfies z.infer<typeof Caller>);
   };

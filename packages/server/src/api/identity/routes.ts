@@ -29,7 +29,6 @@ const ROUTES: readonly RouteRecord[] = [
           grants: ['invoices.*'],
           clusterAccess: false,
           expiresAt: 1_800_000_000,
-          refusesEncrypted: false,
           pushLimits: { bodyBytes: 67_108_864, headers: 64, headerBytes: 8192 },
         },
       },

@@ -16,11 +16,6 @@ export const Caller = z
       .describe('The queue names and patterns of the `queues` claim; null allows all queues.'),
     clusterAccess: z.boolean().describe('False: cluster-wide routes refuse this token.'),
     expiresAt: z.number().nullable().describe('The `exp` claim, in seconds since the epoch.'),
-    refusesEncrypted: z
-      .boolean()
-      .describe(
-        'True: this node has no encryption key, so it refuses pushes to queues that encrypt.',
-      ),
     pushLimits: z
       .object({ bodyBytes: z.number(), headers: z.number(), headerBytes: z.number() })
       .describe(

@@ -124,6 +124,7 @@ export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response
     ...partitionsOf(exchange),
     parent,
     state,
+    retrying: query.boolean('retrying'),
     before,
     limit: queryLimit(query, JOB_PAGE),
   };

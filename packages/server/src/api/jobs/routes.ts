@@ -125,6 +125,11 @@ const ROUTES: readonly RouteRecord[] = [
       textFilter('state', `One of ${JOB_STATES.join(', ')}.`),
       ...PARTITIONS,
       textFilter('parent', 'Only the children of this job, from all its steps.'),
+      {
+        name: 'retrying',
+        description: 'Only the open jobs with a failed attempt.',
+        schema: { type: 'boolean', default: false },
+      },
       textFilter('after', 'The `next` of the previous page.'),
       {
         name: 'limit',

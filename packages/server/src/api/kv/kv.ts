@@ -17,7 +17,7 @@ import type { KvOp, KvOutcome, KvPrecondition, Outcome } from '@queen-ts/protoco
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
-import { bodyHandler, readState, requireCapability } from '../control.ts';
+import { bodyHandler, readState } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { reportFindings } from '../../http/input/warn.ts';
 import { requestOptions } from '../request-options.ts';
@@ -94,7 +94,6 @@ export function throwIfRefused(outcome: Outcome): void {
 /** A call that writes nothing ignores `Idempotency-Key`. */
 async function submit(edge: Edge, write: Write, ops: readonly KvOp[]): Promise<Results> {
   guardProtectedRow(write.exchange, ops);
-  if (ops.some((op) => 'keepTtl' in op)) await requireCapability(edge, 'keptExpiry', 'keepTtl');
   const room = takeReadRoom(edge, ops);
   if (room !== undefined) await room;
   const timeoutMs = edge.config.statementTimeoutMs;

@@ -17,6 +17,7 @@ import { groupBody, limitsBody, noPool } from './definition.ts';
 import type { PoolKey, PoolKeyDetail } from './schemas.ts';
 
 type KeyBody = z.infer<typeof PoolKey>;
+type GroupHolds = OutcomeFor<'readPoolKeys'>['groupHolds'];
 
 /** Asks the leader, which alone counts slots. A standby knows only overrides and pauses. */
 export async function readKeys(
@@ -39,17 +40,22 @@ export function keyPauseBody(pause: Pause | undefined, calendar: Calendar): KeyB
   return { by, reason, at: calendar.formatMs(sinceUs), until };
 }
 
-export function keyBody(use: KeyUse, calendar: Calendar): KeyBody {
+export function keyBody(use: KeyUse, calendar: Calendar, groupHolds?: GroupHolds): KeyBody {
   const { key, slots, ready, waitUs, heldBy = null, weight, hasOverride } = use;
+  const hold = groupHolds?.find((it) => it.key === key);
+  const held = hold
+    ? { heldBy: hold.reason, heldIn: { queue: hold.queue, group: groupBody(hold.group) } }
+    : { heldBy };
   const [waitMs, pause] = [Math.floor(waitUs / 1000), keyPauseBody(use.pause, calendar)];
-  return { key, slots, ready, waitMs, heldBy, ...limitsBody(use), weight, hasOverride, pause };
+  return { key, slots, ready, waitMs, ...held, ...limitsBody(use), weight, hasOverride, pause };
 }
 
 export function keyDetailBody(
   use: KeyUse,
   holders: readonly SlotHolder[],
   calendar: Calendar,
+  groupHolds?: GroupHolds,
 ): z.infer<typeof PoolKeyDetail> {
   const shown = holders.map((it) => ({ ...it, group: groupBody(it.group) }));
-  return { ...keyBody(use, calendar), holders: shown };
+  return { ...keyBody(use, calendar, groupHolds), holders: shown };
 }

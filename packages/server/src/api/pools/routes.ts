@@ -162,7 +162,7 @@ export const POOLS_API = feature({ section: 'Pools', scope: 'tenant', schemas },
         slots: found.slots,
         activeKeys: found.activeKeys,
         complete: found.isComplete,
-        keys: keys.map((it) => keyBody(it, edge.broker.calendar)),
+        keys: keys.map((it) => keyBody(it, edge.broker.calendar, found.groupHolds)),
         next: paused && found.keys[limit - 1]?.key,
       };
     },
@@ -202,8 +202,11 @@ export const POOLS_API = feature({ section: 'Pools', scope: 'tenant', schemas },
       }),
     },
     async handle(call) {
-      const { keys, holders } = await readKeys(call, { ...poolKey(call.params), limit: 1 });
-      return keyDetailBody(keys[0]!, holders, call.edge.broker.calendar);
+      const { keys, holders, groupHolds } = await readKeys(call, {
+        ...poolKey(call.params),
+        limit: 1,
+      });
+      return keyDetailBody(keys[0]!, holders, call.edge.broker.calendar, groupHolds);
     },
   }),
   route({

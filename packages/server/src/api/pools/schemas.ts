@@ -67,7 +67,22 @@ export const PoolKey = z
       'Its partitions that wait for a pop. One that is leased counts if it got more messages.',
     ),
     waitMs: Count.describe('For how long it has had such partitions without a delivery.'),
-    heldBy: z.enum(['paused', 'concurrency', 'rate', 'totalConcurrency', 'totalRate']).nullable(),
+    heldBy: z
+      .enum([
+        'paused',
+        'concurrency',
+        'rate',
+        'totalConcurrency',
+        'totalRate',
+        'groupPause',
+        'groupConcurrency',
+        'groupRate',
+      ])
+      .nullable(),
+    heldIn: z
+      .object({ queue: z.string(), group: z.string().nullable() })
+      .optional()
+      .describe('The group, if `heldBy` is its pause or limit.'),
     ...Limits.shape,
     weight: Weight,
     hasOverride: z.boolean(),

@@ -89,7 +89,7 @@ export function runsFrom(next: ScheduleTiming & { readonly nextMs: number }): st
 }
 
 function rowOf(schedule: ScheduleView, calendar: Calendar): object {
-  const { definition, progress } = schedule;
+  const { definition, progress, lastManualMs } = schedule;
   return {
     name: schedule.name,
     queue: definition.queue,
@@ -105,6 +105,7 @@ function rowOf(schedule: ScheduleView, calendar: Calendar): object {
     lastRunAt: progress.runCount === 0 ? null : formatTimestampMs(progress.lastMs * 1000),
     runs: progress.runCount,
     ...(schedule.manualRuns !== undefined && { manualRuns: schedule.manualRuns }),
+    ...(lastManualMs !== undefined && { lastManualRunAt: formatTimestampMs(lastManualMs * 1000) }),
     attempts: progress.attempts,
     lastError: progress.lastError || null,
     encrypted: definition.fingerprint.length > 0,

@@ -391,11 +391,14 @@ test.each(['ordered', 'pop'])(
   },
 );
 
-test('manual runs are counted, also across a change of the definition', async () => {
+test('manual runs are counted and dated, also across a change of the definition', async () => {
   const { put, ask, expectRestorable } = start();
   await put({});
   await ask('POST', '/schedules/s/run', {});
+  const { lastManualRunAt, createdAt } = await ask('GET', '/schedules/s');
+  expect(Date.parse(lastManualRunAt)).toBeGreaterThanOrEqual(Date.parse(createdAt));
   await put({ skipIfUnfinished: true });
+  expect(await ask('GET', '/schedules/s')).toMatchObject({ lastManualRunAt, lastRunAt: null });
   await ask('POST', '/schedules/s/run', {});
   expect(await ask('GET', '/schedules/s')).toMatchObject({ runs: 0, manualRuns: 2, skipped: 0 });
   expectRestorable();

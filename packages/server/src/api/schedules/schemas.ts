@@ -79,6 +79,7 @@ const ScheduleRow = z
     manualRuns: Count.optional().describe(
       'Runs that were started by hand. Absent before the first.',
     ),
+    lastManualRunAt: Milliseconds.optional().describe('The last run that was started by hand.'),
     attempts: Count.describe('Failed attempts to fire the next run.'),
     lastError: z.string().nullable().describe('The cause of the last failed attempt.'),
     encrypted: z.boolean().describe('Whether the payload is encrypted at rest.'),

@@ -1,7 +1,7 @@
 // The stream routes as runners use them, through the HTTP API of a test broker.
 
 import { expect, test } from 'vitest';
-import { ACME, tenantBroker } from '../../testing/tenant-broker.ts';
+import { ACME, encryptQueue, tenantBroker } from '../../testing/tenant-broker.ts';
 
 const QUERY = { name: 'totals', source_queue: 'in', config_hash: 'a' };
 const upsert = (key, value) => ({ type: 'upsert', key, value });
@@ -162,7 +162,7 @@ test('a cycle that cannot store everything changes nothing', async () => {
   const { cycle, leaseId, state, send, operator, post } = await leased({
     QUEEN_STATE_MAX_BYTES: 1024 * 1024,
   });
-  await send('POST', '/configure', { queue: 'keyless', options: { encryptionEnabled: true } });
+  await encryptQueue(send, 'keyless');
   const ack = { transactionId: 't3', leaseId };
   const state_ops = [upsert('k', 1)];
   const big = 'x'.repeat(600_000);

@@ -2,7 +2,7 @@
 
 import * as zlib from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { ACME, tenantBroker } from '../../testing/tenant-broker.ts';
+import { ACME, encryptQueue, tenantBroker } from '../../testing/tenant-broker.ts';
 
 const KEY = { QUEEN_ENCRYPTION_KEY: '07'.repeat(32) };
 const HEADERS = { schema: 'é' };
@@ -115,8 +115,7 @@ describe.each([
   ['/timers', (operation) => [operation]],
   ['/transaction', (operation) => ({ timers: [operation] })],
 ])('on an encrypted queue, through %s', (path, bodyOf) => {
-  const configure = (send) =>
-    send('POST', '/configure', { queue: 'q', options: { encryptionEnabled: true } });
+  const configure = (send) => encryptQueue(send, 'q');
 
   test('the payload is sealed, and peek and pop open it', async () => {
     const { acme: send, advance } = await tenantBroker(KEY);

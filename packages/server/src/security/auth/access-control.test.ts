@@ -98,7 +98,6 @@ test('/auth/me describes the token, and no header changes its tenant', async () 
   const claims = { sub: 'ana', role: 'admin', tenant: 'acme', queues: ['a*'], exp: 2 ** 33 };
   const token = await bearer(claims);
   expect((await call(token, 'GET /auth/me')).json).toEqual({
-    refusesEncrypted: true,
     pushLimits: expect.any(Object),
     authEnabled: true,
     subject: 'ana',

@@ -20,6 +20,7 @@ import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { setSide, updateJob } from '../records/write.ts';
 import { awaitedBy, firstFailed, hasFailed, link, unlink } from './links.ts';
+import { hasLostChild } from './lost-children.ts';
 
 /** How long a replay waits that a quota, maintenance or a missing key has refused. */
 const REFUSED_WAIT_US = 5_000_000;
@@ -38,7 +39,7 @@ export function planRetryJob(
   if (previous === undefined) {
     const job = jobToChange(context, id, 'produce');
     if ('kind' in job) return job;
-    const result = reopen(context, job);
+    const result = !hasLostChild(state, job) && reopen(context, job);
     if (typeof result === 'object') return result;
     [retried, next] = [result, job.serial];
     if (dependents && !hasFailed(jobs, job.serial)) repairLater(context, job.serial, job);

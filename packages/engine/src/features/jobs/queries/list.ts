@@ -6,8 +6,8 @@ import type { JobState } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';
-import { isInPartitions } from '../records/record.ts';
-import type { JobPartitions } from '../records/record.ts';
+import { isInPartitions, isOpenState } from '../records/record.ts';
+import type { Job, JobPartitions } from '../records/record.ts';
 import { hasExpiredLease } from './expired-leases.ts';
 import {
   JOB_PAGE_BYTES,
@@ -29,6 +29,8 @@ export interface JobFilter extends JobPartitions {
   readonly state: JobState | undefined;
   /** Only the children of this job, from all its steps. It replaces `partition`. */
   readonly parent?: string | undefined;
+  /** Only the open jobs with a failed attempt. */
+  readonly retrying?: boolean | undefined;
   readonly limit: number;
   /** Only jobs with a lower serial. */
   readonly before: number;
@@ -113,6 +115,11 @@ export function* countJobsIn(
   return { counts, leaseExpired };
 }
 
+/** Each step that has ended took one delivery, and so does the one that runs. */
+function isRetrying({ state, attempts, step }: Job): boolean {
+  return isOpenState(state) && attempts > step + Number(state === 'running');
+}
+
 /** Reads a page. `next` is the `before` of the next one; a page with it may be short or empty. */
 export function* readJobPage(
   view: EngineView,
@@ -141,7 +148,7 @@ export function* readJobPage(
     max -= 1;
     const job = jobs.get(serial);
     if (job === undefined || job.state !== (state ?? job.state)) continue;
-    if (!isInPartitions(job, filter)) {
+    if (!isInPartitions(job, filter) || (filter.retrying && !isRetrying(job))) {
       missedUnits += 2 * JOB_READ_UNITS + byState.length;
       if (missedUnits > MISSES_UNITS_MAX) return { jobs: page, next: serial };
       continue;
