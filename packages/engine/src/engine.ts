@@ -21,6 +21,7 @@ import { JobTracker } from './features/jobs/events.ts';
 import { QUOTA_CHECKS } from './features/quotas/checks.ts';
 import { ephemeralAllowanceOf } from './features/quotas/usage.ts';
 import { Schedules } from './features/schedules/state.ts';
+import { planProtections, servedWith } from './features/served-with/feature.ts';
 import { planPromotion } from './features/site/feature.ts';
 import type { PromotionStart } from './features/site/feature.ts';
 import { SiteState } from './features/site/state.ts';
@@ -137,6 +138,11 @@ export class Engine {
     return this.#state.maintenance;
   }
 
+  /** The protections that the data has been served with. */
+  get servedWith(): ReturnType<typeof servedWith> {
+    return servedWith(this.#state);
+  }
+
   /** The fence and the promotion, if there are any. */
   get site(): Site {
     return this.#site.site;
@@ -209,6 +215,12 @@ export class Engine {
     const before = this.#state.clusterVersion;
     this.#context.emit({ kind: 'clusterVersion', version });
     noteUnmarked(this.#context, before);
+  }
+
+  /** Records `limits.protections`. Inside a cycle, before any command. */
+  planProtections(): void {
+    this.#assertOpen();
+    planProtections(this.#context);
   }
 
   /**

@@ -17,6 +17,7 @@ import { QUOTAS } from './features/quotas/feature.ts';
 import { TIMERS_WITHIN_QUOTA } from './features/quotas/timer-quota.ts';
 import { REPAIRS } from './features/repair/feature.ts';
 import { SCHEDULES } from './features/schedules/feature.ts';
+import { SERVED_WITH } from './features/served-with/feature.ts';
 import { SITE } from './features/site/feature.ts';
 import { STATE_SWITCHES } from './features/state-switches/feature.ts';
 import { STREAMS } from './features/streams/feature.ts';
@@ -73,4 +74,5 @@ export const FEATURES: readonly EngineFeature[] = [
   JOBS,
   POOLS,
   PRIORITIES,
+  SERVED_WITH,
 ];

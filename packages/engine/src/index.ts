@@ -206,7 +206,7 @@ export { countUnrecordedMessages } from './messaging/topic-cleanup/unrecorded.ts
 export { revokeReceipts, startVersionsAtFounding } from './refounded.ts';
 export type { EntryParts } from './state/entry-payloads.ts';
 export { ENGINE_LIMITS_DEFAULT } from './state/limits.ts';
-export type { EngineLimits } from './state/limits.ts';
+export type { EngineLimits, Protection } from './state/limits.ts';
 export { describeWork, Quarantine } from './state/quarantine.ts';
 export type { SetAside, WorkPath } from './state/quarantine.ts';
 export type { ClusterIdentity, Maintenance } from './state/state.ts';

@@ -17,6 +17,7 @@ import { QUOTAS } from './features/quotas/feature.ts';
 import { REPAIRS } from './features/repair/feature.ts';
 import { ROUTING } from './features/routing/feature.ts';
 import { SCHEDULES } from './features/schedules/feature.ts';
+import { SERVED_WITH } from './features/served-with/feature.ts';
 import { SITE } from './features/site/feature.ts';
 import { STREAMS } from './features/streams/feature.ts';
 import { SWITCHES } from './features/switches/feature.ts';
@@ -60,4 +61,5 @@ export const FEATURES = [
   KEPT_OFFSETS,
   JOBS,
   POOLS,
+  SERVED_WITH,
 ] as const satisfies readonly ProtocolFeature[];

@@ -240,6 +240,7 @@ export class Planner {
       if (version !== undefined) engine.planClusterVersion(version);
     }
     if (engine.site.fence !== undefined) return this.#runFencedCycle(engine);
+    engine.planProtections();
     engine.advanceTo(time.stampUs);
     this.#isEntryWanted = false;
     this.#runPhases();

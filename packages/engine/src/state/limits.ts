@@ -2,8 +2,11 @@
 // so that no single command can hold the core thread for long.
 
 import { ENTRY_BYTES_MAX_DEFAULT, POP_BYTES_MAX_DEFAULT } from '@queen-ts/protocol';
-import type { PresetName } from '@queen-ts/protocol';
+import type { EffectOf, PresetName } from '@queen-ts/protocol';
 import { STORED_PIECE_BYTES_MAX } from './checkpoint-format.ts';
+
+/** Authentication, or tenants that its tokens name. */
+export type Protection = EffectOf<'servedWith'>['protection'];
 
 /** Caps of one engine. All are inclusive and at least 1. */
 export interface EngineLimits {
@@ -92,6 +95,8 @@ export interface EngineLimits {
   readonly forbidsEncryptionOff?: boolean;
   /** The preset of new queues (`QUEEN_DEFAULT_PRESET`). The leader's value applies. */
   readonly defaultPreset?: PresetName | undefined;
+  /** What this node protects the data with. The leader's are recorded in the state. */
+  readonly protections?: readonly Protection[];
 }
 
 /** Default for the block headers that one walk over a partition's appends may read. */

@@ -53,6 +53,7 @@ import { newClusterIdentity } from './genesis.ts';
 import { StartRefusal } from '../system/refusal.ts';
 import type { SystemRng } from '../system/system.ts';
 import { VERSION } from '../system/version.ts';
+import { protectionsOf } from './served-with.ts';
 import { stallLogger } from './stall-log.ts';
 import { routeCiphers } from '../security/encryption/route-cipher.ts';
 
@@ -293,6 +294,7 @@ export function memberOptions(
       handoutsMax: config.popEntriesMax,
       forbidsEncryptionOff: config.forbidsEncryptionOff === true,
       defaultPreset: config.defaultPreset,
+      protections: protectionsOf(config),
       queuesMax: config.queuesMax,
       partitionsMax: config.partitionsMax ?? Infinity,
       stateBytesMax: config.stateBytesMax,

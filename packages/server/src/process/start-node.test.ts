@@ -3,7 +3,7 @@
 import { reservePort } from '@queen-ts/base/testing';
 import type { NodeView } from '@queen-ts/cluster';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,9 @@ import { engineEdge } from '../testing/engine-edge.ts';
 import { loneNodeView } from '../testing/fake-admin.ts';
 import { RawClient } from '../testing/raw-client.ts';
 import { testEdge } from '../testing/test-edge.ts';
+import { bearer, JWT_ENV } from '../testing/tokens.ts';
 import { createLog } from '../logging/log.ts';
+import { restoreBackup } from './offline/operations.ts';
 import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
@@ -93,6 +95,60 @@ test(
   },
   TEST_MS_MAX,
 );
+
+describe('a copy of data that was served with JWT and tenants refuses to start without them', () => {
+  const secured = JWT_ENV;
+  const { JWT_ENABLED, JWT_SECRET } = JWT_ENV;
+
+  async function expectRefusals(settings) {
+    await expect(start(settings)).rejects.toThrow(/served with authentication/);
+    await expect(start({ ...settings, JWT_ENABLED, JWT_SECRET })).rejects.toThrow(
+      /served with tenants/,
+    );
+  }
+
+  test('a restored backup', { timeout: TEST_MS_MAX }, async () => {
+    const { address } = await start(secured);
+    const headers = await bearer({ role: 'admin' });
+    const backup = await fetch(`http://127.0.0.1:${address.port}/api/v1/system/backup`, {
+      headers,
+    });
+    const [file, dir] = [join(folder, 'backup'), join(folder, 'restored')];
+    await writeFile(file, backup.body!);
+    await restoreBackup({ file, dir }, { nodeId: 1, dedupMemoryBytes: 2 ** 24 });
+    await expectRefusals({ QUEEN_RAFT_DIR: dir });
+    await stop(await start({ QUEEN_RAFT_DIR: dir, JWT_ENABLED: 'false' }));
+  });
+
+  test("a standby's seed", { timeout: TEST_MS_MAX }, async () => {
+    const QUEEN_LINK_TOKEN = 'link-token-0123456789abcdef0123456789';
+    const { address } = await start({ ...secured, QUEEN_LINK_TOKEN });
+    await expectRefusals({
+      QUEEN_RAFT_DIR: join(folder, 'standby'),
+      QUEEN_LINK_SOURCE: `http://127.0.0.1:${address.port}`,
+      QUEEN_LINK_SOURCE_TOKEN: QUEEN_LINK_TOKEN,
+      QUEEN_LINK_STANDBY: 'true',
+    });
+  });
+
+  test('a new member', { timeout: TEST_MS_MAX }, async () => {
+    const places = [];
+    for (const id of [1, 2])
+      places.push(`${id}=127.0.0.1:${await reservePort()}/127.0.0.1:${await reservePort()}`);
+    const member = (id) => ({
+      QUEEN_RAFT_DIR: join(folder, `member-${id}`),
+      QUEEN_RAFT_REPLICATOR: 'raft',
+      QUEEN_RAFT_NODE_ID: String(id),
+      QUEEN_RAFT_PEERS: places.slice(0, id).join(),
+      QUEEN_RAFT_LISTEN: places[id - 1].slice(2).split('/')[0],
+      QUEEN_RAFT_TOKEN: 'raft-token-0123456789abcdef0123456789',
+    });
+    const { address } = await start({ ...member(1), ...secured });
+    await expectRefusals({ ...member(2), QUEEN_RAFT_JOIN: 'true', QUEEN_RAFT_AUTO_JOIN: 'true' });
+    const status = await fetch(`http://127.0.0.1:${address.port}/health/writable`);
+    expect(status.status).toBe(200);
+  });
+});
 
 describe('a node', () => {
   test(

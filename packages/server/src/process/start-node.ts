@@ -10,7 +10,6 @@ import {
   markServedWith,
   openDataDirectory,
   readMirrorFile,
-  wasServedWith,
   writeMirrorFile,
 } from '@queen-ts/storage';
 import type { DataDirectory, MirrorFile } from '@queen-ts/storage';
@@ -56,7 +55,8 @@ import { fitToFileLimit, kafkaShareOf, readFileLimit } from './file-limit.ts';
 import { InternalErrors } from '../logging/internal-errors.ts';
 import { entryCacheBytesOf, nodeIdOf, openMember } from './open-member.ts';
 import { prepareMirror } from './prepare-mirror.ts';
-import { peerListenRefusal, StartRefusal } from '../system/refusal.ts';
+import { protectionsOf, refuseLostJwt } from './served-with.ts';
+import { peerListenRefusal } from '../system/refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
 import { runAfter, SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from '../system/system.ts';
 import { tellWaiting } from './waiting-notice.ts';
@@ -166,20 +166,6 @@ export async function startNode(
   }
 }
 
-/** A start that has lost its variables must not open the data to everybody. */
-function refuseLostJwt({ jwt, isJwtStated, dataDirectory }: Config): void {
-  const lacksClaim = jwt !== undefined && jwt.tenantClaim === undefined && !jwt.waivesTenantClaim;
-  if (lacksClaim && wasServedWith(dataDirectory, 'tenant-claim')) {
-    throw new StartRefusal(
-      `${dataDirectory}: this data was served with tenants, but JWT_TENANT_CLAIM is not set: set it, or JWT_TENANT_REQUIRED=false to put all tokens into the default tenant, where every admin administers the cluster`,
-    );
-  }
-  if (isJwtStated || !wasServedWith(dataDirectory, 'jwt')) return;
-  throw new StartRefusal(
-    `${dataDirectory}: this data was served with authentication, but JWT_ENABLED is not set: set JWT_ENABLED=true with its key, or JWT_ENABLED=false to serve it without tokens`,
-  );
-}
-
 async function usableWorkerCount(config: Config, log: Logger): Promise<number> {
   if (config.httpWorkers === 0 || (await canSharePort(config.bindAddress)))
     return config.httpWorkers;
@@ -239,8 +225,7 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
   let member: Member;
   let standby: Standby | undefined;
   try {
-    if (config.jwt !== undefined) await markServedWith(directory.path, 'jwt');
-    if (config.jwt?.tenantClaim !== undefined) await markServedWith(directory.path, 'tenant-claim');
+    for (const it of protectionsOf(config)) await markServedWith(directory.path, it);
     const mirrorFile = await readMirrorFile(directory.path);
     member = await openMember(config, {
       ...parts,
@@ -328,7 +313,9 @@ async function serve(
     // Waited for below.
     stopped.catch(() => {});
   };
+  const checkAccess = (): void => refuseLostJwt(config, member);
   try {
+    checkAccess();
     kafka = await listenForKafka(config, edge, { ...parts, registry });
     signal.throwIfAborted();
     signal.addEventListener('abort', giveUp, { once: true });
@@ -336,8 +323,11 @@ async function serve(
     await disk.start(() => member.tellDisk(usedPart(conversion.withoutCopies(disk.room))));
     signal.throwIfAborted();
     const { cluster } = config;
-    if (cluster?.autoJoins) void autoJoin({ ...parts, member, cluster }, running.signal);
+    if (cluster?.autoJoins)
+      void autoJoin({ ...parts, member, cluster, checkAccess }, running.signal);
     await startMember(member, parts);
+    // A new member has only now received the data.
+    checkAccess();
     signal.throwIfAborted();
   } catch (error) {
     if (signal.aborted) {

@@ -2,7 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { Overtaken } from '../../state/overtaken.ts';
-import { bare, data, GROUP, item, withMessages } from '../../testing/deliveries.ts';
+import { ackCommand } from '../../testing/commands.ts';
+import { bare, data, GROUP, item, restoredFrom, withMessages } from '../../testing/deliveries.ts';
 
 function start(count = 3, options = {}) {
   const { driver, pop } = withMessages(count, options);
@@ -54,6 +55,35 @@ test('a lease that expired cannot fail what its successor has passed', () => {
   driver.wait(2);
   driver.ack([item(pop(), 1)], GROUP);
   expect([ack(0, 'failed').ok, letters()]).toEqual([false, 0]);
+});
+
+test.each([
+  ['a new leader', (driver) => driver.replica],
+  ['a restarted node', restoredFrom],
+])('%s files a late failure, but not that of a message that was named', (_, successorOf) => {
+  const { driver, popped, ack } = start(4);
+  ack(3);
+  ack(1);
+  const engine = successorOf(driver);
+  const items = [0, 1].map((i) => item(popped, i, 'failed'));
+  engine.openCycle({
+    index: driver.entries.length + 1,
+    nowUs: driver.nowUs + 1,
+    payloadSizeHint: 64,
+  });
+  engine.plan(ackCommand(items, { group: GROUP, hashKey: driver.hashKey }));
+  const { count, offset } = engine.state.deadLetters;
+  expect([count, count && offset.get(1)]).toEqual([1, 0]);
+});
+
+test('a large batch that is acked in any order loses no failure', () => {
+  const { driver, pop } = withMessages(10_000);
+  const popped = driver.pop({ queue: 'q', group: GROUP, batch: 10_000 });
+  const odd = Array.from({ length: 5000 }, (_, i) => item(popped, 2 * i + 1));
+  driver.ack(odd, GROUP);
+  for (const i of [0, 9998])
+    expect(driver.ack([item(popped, i, 'failed')], GROUP)).toMatchObject([{ dlq: true }]);
+  expect(data(pop())).toEqual([]);
 });
 
 test('a busy group forgets its own oldest ranges, and not those of another', () => {

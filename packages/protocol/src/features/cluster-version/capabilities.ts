@@ -102,6 +102,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   keptExpiry: 8,
   manualRunDates: 8,
   groupHolds: 8,
+  servedWith: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

@@ -23,6 +23,8 @@ interface JoinParts {
   readonly cluster: ClusterSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  /** Throws if the node must not serve the data that it has received. As a voter, its stop could end the majority. */
+  readonly checkAccess?: () => void;
 }
 
 interface Progress {
@@ -88,6 +90,7 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
   if (change.kind === 'promote' && isCommitted) progress.admittedIndex = membershipIndex;
   if (change.kind === 'promote' && wouldBeOneOfTwo(leader, parts.cluster))
     return 'waiting for a third member, because two voters would stop if either of them did: start it, or unset QUEEN_RAFT_WAIT_FOR_THIRD';
+  if (change.kind === 'promote') parts.checkAccess?.();
   progress.hasTakenPart = true;
   const result = await admin.change(
     change,
