@@ -163,13 +163,6 @@ function settleOvertaken(
   }
 }
 
-/** A new leader does not know which messages were overtaken. */
-export function forgetOvertaken(queues: ModelQueues): void {
-  for (const { partitions } of queues.values())
-    for (const { cursors } of partitions.values())
-      for (const cursor of cursors.values()) cursor.overtaken = [];
-}
-
 /** Items of the batch that this very lease settled succeed again (wire contract §3.2, 2). */
 function repeatVerdict(target: Place, item: Item, leaseId: string): ModelAckVerdict {
   const { cursor, partition } = target;

@@ -175,6 +175,10 @@ export class LogRows {
       case 'laneTrim':
         // Lanes are compared by reading them.
         return;
+      case 'overtaken':
+      case 'overtakenNamed':
+        // The verdicts of later acks show them.
+        return;
       default:
         // Pop mode and features have their own tests; their histories do not come here.
         throw new Error(`the model does not know effect ${effect.kind}`);

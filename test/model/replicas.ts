@@ -3,7 +3,7 @@
 
 import { deepStrictEqual } from 'node:assert/strict';
 import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
-import { checkTotals, dump, MemoryPayloads, Overtaken } from '@queen-ts/engine/testing';
+import { checkTotals, dump, MemoryPayloads } from '@queen-ts/engine/testing';
 import type { EngineLimits, EngineOptions, EntryParts, FrozenState } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 
@@ -70,7 +70,6 @@ export class Replicas {
 
   /** The replica leads from now on, and the old leader follows. */
   failOver(): void {
-    this.#leader.state.feature(Overtaken).clear();
     [this.#leader, this.#replica] = [this.#replica, this.#leader];
   }
 

@@ -11,7 +11,7 @@ import type {
   OutcomeOf,
   PopCommand,
 } from '@queen-ts/protocol';
-import { forgetOvertaken, modelAck } from './ack.ts';
+import { modelAck } from './ack.ts';
 import type { ModelAckVerdict } from './ack.ts';
 import { compareListing } from './compare-listing.ts';
 import { compareRows } from './compare-rows.ts';
@@ -165,7 +165,6 @@ export class SequenceRun {
     this.#close();
     this.trace.push('the replica takes the lead');
     this.#replicas.failOver();
-    forgetOvertaken(this.#model);
     this.#fairness.restart();
     this.#parked.clear(this.#replicas.leader);
   }

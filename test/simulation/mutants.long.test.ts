@@ -56,6 +56,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'no-handover-grace': [221, 'I4 leases last'],
   'no-reserve': [31, 'a quiet user is not refused'],
   'overlapping-changes': [20282, 'members change one at a time'],
+  'overtaken-forgotten': [942, 'has no dead letter'],
   'parent-ignores-failure': [40, 'goes on before its child'],
   'parent-not-held': [263, 'waits for its children is delivered'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],

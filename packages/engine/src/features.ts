@@ -23,6 +23,7 @@ import { STATE_SWITCHES } from './features/state-switches/feature.ts';
 import { STREAMS } from './features/streams/feature.ts';
 import { TRACES } from './features/traces/feature.ts';
 import { LEASE_ACKS } from './messaging/ack/lease-acks.ts';
+import { OVERTAKEN } from './messaging/ack/overtaken-feature.ts';
 import { DEAD_LETTERS } from './messaging/dead-letters/feature.ts';
 import { DEAD_LETTER_RETENTION } from './messaging/dead-letters/retention.ts';
 import { DELIVERY_NOTES } from './messaging/delivery-notes/feature.ts';
@@ -75,4 +76,5 @@ export const FEATURES: readonly EngineFeature[] = [
   POOLS,
   PRIORITIES,
   SERVED_WITH,
+  OVERTAKEN,
 ];

@@ -28,6 +28,7 @@ import { DELIVERY_NOTES } from './messaging/delivery-notes/feature.ts';
 import { FLOW_CONTROL } from './messaging/flow-control/feature.ts';
 import { LANES } from './messaging/lanes/feature.ts';
 import { LEASE_ACKS } from './messaging/lease-acks/feature.ts';
+import { OVERTAKEN } from './messaging/overtaken/feature.ts';
 import { POSITIONS } from './messaging/positions/feature.ts';
 import { KEPT_OFFSETS } from './messaging/push/kept-offsets.ts';
 
@@ -62,4 +63,5 @@ export const FEATURES = [
   JOBS,
   POOLS,
   SERVED_WITH,
+  OVERTAKEN,
 ] as const satisfies readonly ProtocolFeature[];

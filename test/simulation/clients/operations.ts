@@ -56,6 +56,8 @@ export interface HeldClaim {
 export interface Settled {
   readonly message: DeliveredMessage;
   readonly status: 'completed' | 'failed' | 'retry' | 'dlq';
+  /** See `ConfirmedAck`. */
+  readonly isOvertaken?: boolean;
 }
 
 /** A request ready for a {@link ClientPort}. */
@@ -170,6 +172,7 @@ export function ackOperation(
         leaseCount,
         offsets: settled.map(({ message }) => message.offset),
         isCompleted: settled.map(({ status }) => status === 'completed'),
+        isOvertaken: settled[0]!.isOvertaken === true,
         outcome,
       });
     },

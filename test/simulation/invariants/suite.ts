@@ -24,6 +24,7 @@ import { LeaseTime } from './lease-time.ts';
 import { LogTimePace } from './log-time.ts';
 import { LogMatching } from './log-matching.ts';
 import { MemberChanges } from './member-changes.ts';
+import { OvertakenFailures } from './overtaken.ts';
 import { PopMode } from './pop-mode.ts';
 import { QueueTiming } from './queue-timing.ts';
 import { QuietAdmission } from './quiet-admission.ts';
@@ -65,6 +66,7 @@ export class InvariantSuite {
       new LogTimePace(facts),
       new Transactions(facts),
       new Cursors(facts),
+      new OvertakenFailures(facts),
       new PopMode(facts, world.profile.engineLimits.handoutsMax),
       new GivingUp(facts),
       new QueueTiming(facts),

@@ -35,6 +35,17 @@ const duplicateStaysInLoop: Mutant = {
     }),
 };
 
+const overtakenForgotten: Mutant = {
+  name: 'overtaken-forgotten',
+  what: 'an ack does not record the messages that it passes unnamed',
+  install: () =>
+    replaceMethod(PlanContext.prototype, 'emit', (emit) => {
+      return function (this: PlanContext, effect): void {
+        if (effect.kind !== 'overtaken') emit.call(this, effect);
+      };
+    }),
+};
+
 const totalsCountBlocks: Mutant = {
   name: 'totals-count-blocks',
   what: 'totals that are updated in place count an append as one message',
@@ -97,6 +108,7 @@ const leaseAckIgnoresException: Mutant = {
 /** Planted bugs of the batch path. */
 export const BATCH_MUTANTS: readonly Mutant[] = [
   duplicateStaysInLoop,
+  overtakenForgotten,
   totalsCountBlocks,
   leaseOmitsLastRow,
   completeToTail,

@@ -158,7 +158,7 @@ test('routes, filtered groups, keys and Kafka offsets go on after a promotion', 
   const { secret } = await connect(origin).keys.create({ name: 'app', grants });
   origin.settings = { ...kafka, JWT_ENABLED: 'false' };
   await origin.restart();
-  await standby.follow(source).start();
+  await standby.follow(source, { JWT_ENABLED: 'false' }).start();
   const before = connect(origin);
   await before.queue('copy').config({ from: 'orders' }).create();
   await before.admin.setFilter('orders', 'large', 'data > 1', { start: 'all' });

@@ -109,7 +109,7 @@ export function settleExamined(context: PlanContext, examined: ExaminedTarget): 
   const { command, target, verdicts } = work;
   const unnamed = unnamedRanges(context.state, settling);
   const result = settle(context, settling);
-  if (unnamed !== undefined) noteOvertaken(context.state, settling.cursorRow, unnamed);
+  if (unnamed !== undefined) noteOvertaken(context, settling.cursorRow, unnamed);
   if (result.stoppedAt !== undefined) refuseFrom(settling.marks, verdicts, result.stoppedAt);
   target.items.forEach((item) => {
     if (result.isReleased) verdicts.leaseReleased[item] = 1;

@@ -1,8 +1,9 @@
 // Acks that arrive after the ack of a later message has completed theirs.
 
 import { expect, test } from 'vitest';
-import { Overtaken } from '../../state/overtaken.ts';
 import { ackCommand } from '../../testing/commands.ts';
+import { EngineDriver } from '../../testing/driver.ts';
+import { dump } from '../../testing.ts';
 import { bare, data, GROUP, item, restoredFrom, withMessages } from '../../testing/deliveries.ts';
 
 function start(count = 3, options = {}) {
@@ -86,26 +87,24 @@ test('a large batch that is acked in any order loses no failure', () => {
   expect(data(pop())).toEqual([]);
 });
 
-test('a busy group forgets its own oldest ranges, and not those of another', () => {
-  const overtaken = new Overtaken();
-  const range = { leaseId: [1, 2, 3, 4], from: 0, toExclusive: 1 };
-  overtaken.add(1, 1, [range]);
-  for (let partition = 1; partition <= 100_000; partition += 1)
-    overtaken.add(2, partition, [range]);
-  expect([overtaken.of(1, 1), overtaken.of(2, 1), overtaken.of(2, 100_000)]).toEqual([
-    [range],
-    undefined,
-    [range],
-  ]);
-  for (let group = 3; group < 70_000; group += 1) overtaken.add(group, 1, [range]);
-  expect(overtaken.of(1, 1)).toBeUndefined();
+const rowsOf = (driver) => dump(driver.engine).filter((line) => line.includes('overtook'));
+
+test('acks in order write nothing, and a row goes when its messages are named or its queue is deleted', () => {
+  const { driver, ack } = start(6);
+  const writes = (i) => (ack(i), Buffer.from(driver.entries.at(-1).head).includes('overtaken'));
+  expect([0, 1, 3, 2].map(writes)).toEqual([false, false, true, true]);
+  expect(rowsOf(driver)).toEqual([]);
+  ack(5);
+  expect(rowsOf(driver)).toHaveLength(1);
+  driver.deleteQueue('q');
+  expect(rowsOf(driver)).toEqual([]);
 });
 
-test('busy groups do not push out the ranges of a quiet one', () => {
-  const overtaken = new Overtaken();
-  const range = { leaseId: [1, 2, 3, 4], from: 0, toExclusive: 1 };
-  const many = Array.from({ length: 1000 }, () => range);
-  overtaken.add(1, 1, [range]);
-  for (let group = 2; group <= 200; group += 1) overtaken.add(group, 1, many);
-  expect([1, 2, 200].map((group) => overtaken.of(group, 1)?.length)).toEqual([1, undefined, 1000]);
+test('below cluster version 8 the leader alone remembers', () => {
+  const driver = new EngineDriver({}, 7);
+  driver.push([0, 1].map((data) => ({ queue: 'q', data })));
+  const popped = driver.pop({ queue: 'q', group: GROUP });
+  driver.ack([item(popped, 1)], GROUP);
+  expect(rowsOf(driver)).toEqual([]);
+  expect(driver.ack([item(popped, 0, 'failed')], GROUP)).toMatchObject([{ dlq: true }]);
 });

@@ -2,22 +2,23 @@
 // back, so a message that turns out to have failed becomes a dead letter.
 
 import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS } from '@queen-ts/protocol';
-import { Overtaken, without } from '../../state/overtaken.ts';
-import type { OvertakenRange } from '../../state/overtaken.ts';
+import { without } from '../../state/overtaken.ts';
+import type { OvertakenLease } from '../../state/overtaken.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { fileDeadLetter } from '../dead-letters/file.ts';
 import { isConflated } from '../pop/leases.ts';
 import { searchRanges } from './ack-search.ts';
 import type { AckWork, FoundCursor } from './ack-work.ts';
+import { changeOvertaken, overtakenOf } from './overtaken-feature.ts';
 import { isAscending } from './settle.ts';
 import type { Settling } from './settle.ts';
 
 /** The error text of such a dead letter if its ack has none. */
 const DEFAULT_ERROR = 'Not completed, but the ack of a later message had passed it';
 
-/** An item without a lease id is looked for in this many of the newest ranges. */
-const RANGES_WITHOUT_LEASE_MAX = 64;
+/** An item without a lease id is looked for in this many of the newest leases. */
+const LEASES_WITHOUT_ID_MAX = 64;
 
 /** The cost of looking at one range, in bytes. */
 const RANGE_COST_BYTES = 16;
@@ -26,7 +27,7 @@ const RANGE_COST_BYTES = 16;
 export function unnamedRanges(
   state: State,
   { cursorRow, marks }: Settling,
-): OvertakenRange[] | undefined {
+): OvertakenLease | undefined {
   const { cursors } = state;
   if (!cursors.hasLease(cursorRow)) return undefined;
   const from = cursors.heldFrom(cursorRow);
@@ -36,16 +37,24 @@ export function unnamedRanges(
   const offsets = isAscending(marks.offsets)
     ? marks.offsets
     : marks.offsets.toSorted((a, b) => a - b);
-  const leaseId = cursors.leaseId(cursorRow);
-  return without({ leaseId, from, toExclusive: offsets.at(-1)! }, offsets);
+  const ranges = without([{ from, toExclusive: offsets.at(-1)! }], offsets);
+  return { leaseId: cursors.leaseId(cursorRow), ranges };
 }
 
 /** Remembers those of the ranges that the cursor has passed. */
-export function noteOvertaken(state: State, cursorRow: number, ranges: OvertakenRange[]): void {
-  const { index, next } = state.cursors;
-  const passed = ranges.filter(({ toExclusive }) => toExclusive <= next.get(cursorRow));
-  const partition = state.partitions.number.get(index.partitionOf(cursorRow));
-  if (passed.length > 0) state.feature(Overtaken).add(index.groupOf(cursorRow), partition, passed);
+export function noteOvertaken(
+  context: PlanContext,
+  cursorRow: number,
+  { leaseId, ranges }: OvertakenLease,
+): void {
+  const { cursors, partitions } = context.state;
+  const bounds = ranges
+    .filter(({ toExclusive }) => toExclusive <= cursors.next.get(cursorRow))
+    .flatMap(({ from, toExclusive }) => [from, toExclusive]);
+  if (bounds.length === 0) return;
+  const group = cursors.index.groupOf(cursorRow);
+  const partition = partitions.number.get(cursors.index.partitionOf(cursorRow));
+  changeOvertaken(context, { kind: 'overtaken', group, partition, leaseId, bounds });
 }
 
 /** Decides those of `items` that name an overtaken message, and replaces their verdicts. */
@@ -79,8 +88,9 @@ export function settleOvertaken(
     decided.push(offset);
     if (signal !== undefined) fileOvertaken(context, work, cursor, { item: signal, offset });
   }
-  if (decided.length > 0)
-    state.feature(Overtaken).forget(cursor.group.number, target.partition, decided);
+  if (decided.length === 0) return;
+  const named = { group: cursor.group.number, partition: target.partition, offsets: decided };
+  changeOvertaken(context, { kind: 'overtakenNamed', ...named });
 }
 
 /** The ranges of a target's lease, as far as they are retained and no seek has brought them back. */
@@ -89,16 +99,17 @@ function rangesOfTarget(
   { command, target }: AckWork,
   { group, partitionRow, cursorRow }: FoundCursor,
 ): Parameters<typeof searchRanges>[2] {
-  const all = state.feature(Overtaken).of(group.number, target.partition) ?? [];
-  state.openBlocks.charge(all.length * RANGE_COST_BYTES);
+  const all = overtakenOf(state).of({ group: group.number, partition: target.partition });
+  for (const { ranges } of all) state.openBlocks.charge(ranges.length * RANGE_COST_BYTES);
   const first = target.items[0]!;
   const own =
     command.leaseKinds[first] === ACK_LEASE.NONE
-      ? all.slice(-RANGES_WITHOUT_LEASE_MAX)
+      ? all.slice(-LEASES_WITHOUT_ID_MAX)
       : all.filter(({ leaseId }) =>
           leaseId.every((word, i) => word === command.leaseIds[first * ID_WORDS + i]),
         );
   return own
+    .flatMap(({ ranges }) => ranges)
     .map(({ from, toExclusive }) => ({
       partitionRow,
       from: Math.max(from, state.partitions.logStart.get(partitionRow)),

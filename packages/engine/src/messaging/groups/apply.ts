@@ -5,6 +5,7 @@ import { assert } from '@queen-ts/base';
 import type { GroupDeleteEffect, GroupPutEffect } from '@queen-ts/protocol';
 import { unwatchGroup } from '../../state/discoveries.ts';
 import { groupByNumber, queueByNumber } from '../../state/invariants.ts';
+import { Overtaken } from '../../state/overtaken.ts';
 import { GroupState } from '../../state/queue-state.ts';
 import { startWalk } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
@@ -54,4 +55,5 @@ export function applyGroupDelete(state: State, effect: GroupDeleteEffect): void 
   unwatchGroup(group);
   group.queue.removeGroup(group);
   state.groups.delete(effect.group);
+  state.feature(Overtaken).dropGroup(effect.group);
 }

@@ -103,6 +103,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   manualRunDates: 8,
   groupHolds: 8,
   servedWith: 8,
+  overtakenMessages: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */
