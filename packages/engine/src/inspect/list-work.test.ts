@@ -11,6 +11,7 @@ import { completed, EngineView } from '../state/view.ts';
 import type { Read } from '../state/view.ts';
 import { EngineDriver, jobsCommand } from '../testing.ts';
 import { pushMany, settle, take, withShared } from '../testing/pop-mode.ts';
+import { readQueues } from './listings/list-queues.ts';
 import { readMessages } from './messages/message-list.ts';
 import { MESSAGE_STATUSES } from './messages/message-status.ts';
 import { readTotals } from './totals/queries.ts';
@@ -64,6 +65,27 @@ test("dead letters are listed without a look at another queue's", () => {
   fileDeadLetters(driver, 'large', MANY);
   const page = inFewSteps(driver, (view) => readDeadLetters(view, { queue: 'q', limit: 5 }));
   expect(page.deadLetters.map(({ queue }) => queue)).toEqual(['q', 'q']);
+});
+
+test.each([
+  ['many partitions', (i) => `p${i}`],
+  ['one partition', () => 'p0'],
+])('a listing of queues does not walk the dead letters of %s', (_, partitionOf) => {
+  const driver = newDriver();
+  const settleAll = (count, status) => {
+    driver.push(
+      Array.from({ length: count }, (_, i) => ({ queue: 'q', partition: partitionOf(i) })),
+    );
+    const { lease, messages } = driver.pop({ queue: 'q', batch: count, partitions: count });
+    driver.ack(messages.map((it) => ({ partition: it.partitionNumber, id: it.id, lease, status })));
+  };
+  settleAll(MANY, 'dlq');
+  driver.list();
+  settleAll(2, 'completed');
+  settleAll(1, 'dlq');
+  expect(inFewSteps(driver, (view) => readQueues(view, {}))).toMatchObject([
+    { messages: { total: MANY + 3, completed: 2, deadLetter: MANY + 1 } },
+  ]);
 });
 
 test.each([1, 2, 3, 4, 5, 6])(

@@ -64,6 +64,10 @@ export class QueueState {
   /** The Kafka configs of a topic that are no options. */
   topicConfigs = NO_CONFIGS;
   deadLetters = 0;
+  /** Its retained and settled messages with a dead letter, as last counted. Derived. */
+  failedMessages = 0;
+  /** The entry that has changed a subscription since, which can change that count in every partition; else 0. */
+  recountIndex = 0;
   /** Row of its oldest dead letter, 0 without any. Derived. */
   oldestDeadLetter = 0;
   /** Size of the records of its dead letters. Derived. */

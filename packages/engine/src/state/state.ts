@@ -30,6 +30,7 @@ import { StateBudget } from './state-budget.ts';
 import { Tenants } from './tenancy/tenants.ts';
 import { CancelledCounts } from './totals/cancelled-counts.ts';
 import { ReservedCounts } from './totals/reserved-counts.ts';
+import { FailedMessages } from './totals/failed-messages.ts';
 import { Totals } from './totals/totals.ts';
 import type { Feeds } from './routing/feeds.ts';
 
@@ -134,6 +135,7 @@ export class State {
   readonly digest = new Digest();
   /** Must be told before a partition or one of its cursors changes. Derived. */
   readonly totals: Totals = new Totals(this);
+  readonly failedMessages: FailedMessages;
   readonly cancelled: CancelledCounts;
   readonly reserved: ReservedCounts;
 
@@ -217,6 +219,7 @@ export class State {
     this.openBlocks = new OpenBlocks(payload, this.blocks, () => this.identity?.hashKey);
     this.cursors = new Cursors(tableSeed, this.partitions.packed);
     this.handouts = new Handouts(tableSeed);
+    this.failedMessages = new FailedMessages(this.deadLetters, this.tableSeed);
     this.cancelled = new CancelledCounts(this.feature(StateBudget));
     this.reserved = new ReservedCounts(this.feature(StateBudget));
     this.features = features;

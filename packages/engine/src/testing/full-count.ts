@@ -12,6 +12,9 @@ import { lastNumber, SIDE, sideKey } from '../features/jobs/records/keys.ts';
 import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { isKafkaOnly } from '../features/kafka-groups/commits.ts';
+import { unreadFrom } from '../inspect/listings/counts.ts';
+import { countQueueDeadLetters } from '../inspect/listings/dead-letter-counts.ts';
+import { isSettled, progressOfGroups } from '../inspect/messages/group-progress.ts';
 import { readGroups } from '../inspect/listings/groups.ts';
 import { readQueueDepth } from '../inspect/listings/queue-depth.ts';
 import { UNREAD_VISITS_MAX } from '../inspect/totals/backlog.ts';
@@ -40,6 +43,7 @@ export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFA
     const queue = view.queueNamed(totals.queue)!;
     checkQueue(view, count, totals, queue);
     checkDepth(view, queue, undefined);
+    checkFailedMessages(view, queue);
     for (const groupTotals of totals.groups) {
       const group = listedGroup(queue, groupTotals.group);
       const all = rowsOf(view, group.queue).map((row) =>
@@ -268,4 +272,29 @@ function expectFields(found: object, expected: Record<string, unknown>, what: st
     const actual = (found as Record<string, unknown>)[name];
     assert(actual === value, () => `${what}: ${name} is ${String(actual)}, not ${String(value)}`);
   }
+}
+
+/** Compares the running count of settled messages that have a dead letter with a walk over the dead letters. */
+function checkFailedMessages(view: EngineView, queue: QueueState): void {
+  if (queue.allDeadLetters === 0) return;
+  const { state } = view;
+  const { deadLetters, partitions } = state;
+  let messages = 0;
+  for (const owner of queue.retainedMessages === 0 ? [] : queue.withHidden) {
+    for (const row of rowsOf(view, owner)) {
+      const offsets = new Set<number>();
+      for (let it = deadLetters.newestOf(row); it !== 0; it = deadLetters.olderOf(it))
+        offsets.add(deadLetters.offset.get(it));
+      if (offsets.size === 0) continue;
+      const groups = progressOfGroups(view, row);
+      const named = groups.filter(({ group }) => group.name !== QUEUE_MODE_GROUP);
+      const deciding = named.length > 0 ? named : groups;
+      const [from, end] = [partitions.logStart.get(row), unreadFrom(state, owner, row)];
+      messages += [...offsets]
+        .filter((offset) => offset >= from && offset < end && deciding.length > 0)
+        .filter((offset) => deciding.every((it) => isSettled(state, row, it, offset))).length;
+    }
+  }
+  const counts = completed(countQueueDeadLetters(view, queue));
+  expectFields(counts, { messages }, `failed messages of ${queue.name}`);
 }

@@ -25,7 +25,9 @@ export function addDeadLetter(state: State, entryIndex: number, effect: DeadLett
   queue.deadLetters += 1;
   if (queue.isHidden) state.feature(Routes).noteUse(queue);
   queue.addDeadLetterBytes(effect.recordSize);
-  state.deadLetterExpiry.add(queue, state.deadLetters.add(partitionRow, entryIndex, effect));
+  const row = state.deadLetters.add(partitionRow, entryIndex, effect);
+  state.deadLetterExpiry.add(queue, row);
+  state.failedMessages.add(partitionRow, row);
 }
 
 /** Removes a dead letter. */
@@ -44,6 +46,7 @@ export function forgetDeadLetter(state: State, row: number): void {
   queue.addDeadLetterBytes(-state.deadLetters.recordSize.get(row));
   state.deadLetterExpiry.remove(queue, row);
   groupByNumber(state, state.deadLetters.group.get(row)).deadLetters -= 1;
+  state.failedMessages.remove(queue, partitionRow, row);
   state.deadLetters.remove(row);
   state.releases += 1;
 }

@@ -40,6 +40,8 @@ export function applyGroupPut(state: State, effect: GroupPutEffect): void {
     group.clearReady();
   }
   if (isWalking || !effect.registered) state.totals.afterSubscription(group);
+  if ((isWalking || !effect.registered) && queue.deadLetters > 0)
+    queue.recountIndex = state.entryIndex;
   if (isWalking) startWalk(state, group);
 }
 
@@ -54,6 +56,7 @@ export function applyGroupDelete(state: State, effect: GroupDeleteEffect): void 
   state.draining.delete(group);
   unwatchGroup(group);
   group.queue.removeGroup(group);
+  if (group.queue.deadLetters > 0) group.queue.recountIndex = state.entryIndex;
   state.groups.delete(effect.group);
   state.feature(Overtaken).dropGroup(effect.group);
 }

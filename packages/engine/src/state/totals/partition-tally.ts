@@ -11,6 +11,7 @@ import type { Partitions } from '../partitions.ts';
 import type { GroupState, QueueState } from '../queue-state.ts';
 import { bucketOf } from './bucket-table.ts';
 import type { CancelledCounts, PartitionId } from './cancelled-counts.ts';
+import type { FailedMessages } from './failed-messages.ts';
 import { PRECISION } from './oldest-index.ts';
 import type { OldestIndex } from './oldest-index.ts';
 import { ANY_GROUP } from './reserved-counts.ts';
@@ -28,6 +29,7 @@ export interface CountedState {
   readonly openBlocks: OpenBlocks;
   readonly cancelled: CancelledCounts;
   readonly reserved: ReservedCounts;
+  readonly failedMessages: FailedMessages;
   readonly closedUs: number;
   queueOf(partitionRow: number): QueueState | undefined;
 }

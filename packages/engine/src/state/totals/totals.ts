@@ -89,6 +89,7 @@ export class Totals {
     isTimed: boolean,
   ): void {
     const state = this.#state;
+    state.failedMessages.noteChange(row);
     if (this.#isCounted(row) && tallyCursorPut(state, group, row, cursorRow, next, isTimed)) return;
     const isRewind = cursorRow === 0 || next < state.cursors.next.get(cursorRow);
     this.beforeChange(row, isRewind ? CHANGE.REWIND : CHANGE.CURSOR);
@@ -96,6 +97,7 @@ export class Totals {
 
   /** Call before any other change to a partition or its cursors; `kind` is one of {@link CHANGE}. */
   beforeChange(row: number, kind: number): void {
+    this.#state.failedMessages.noteChange(row);
     this.#kinds[this.#markDirty(row)]! |= kind;
   }
 
