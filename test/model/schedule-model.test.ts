@@ -2,7 +2,7 @@
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed, readJobCounts } from '@queen-ts/engine';
-import { dump, EngineDriver, restoredFrom } from '@queen-ts/engine/testing';
+import { dump, EngineDriver, pushCommand, restoredFrom } from '@queen-ts/engine/testing';
 import { SEALING } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
@@ -27,36 +27,47 @@ function play(seed: number): void {
   const driver = new EngineDriver();
   const { engine } = driver;
   /** The runs that no worker has taken. */
-  let pending: { data: number; isJob: boolean }[] = [];
-  let wanted: { data: number; isJob: boolean; skips: boolean } | undefined;
+  let pending: { data: number; isJob: boolean; priority: number; dueMs: number }[] = [];
+  let wanted: { data: number; isJob: boolean; skips: boolean; priority: number } | undefined;
   let [isPaused, knowsLastRun, done] = [false, false, 0];
   const act = (op) => driver.plan({ kind: 'schedule', op, name: 's' });
-  const addRun = () => {
-    pending.push({ data: wanted!.data, isJob: wanted!.isJob });
+  let nextMs = 0;
+  const nowMs = () => Math.floor(driver.nowUs / 1000);
+  const addRun = (dueMs: number) => {
+    pending.push({ ...wanted!, dueMs });
     knowsLastRun = wanted!.skips;
   };
   const steps = {
     put() {
-      wanted = { data: dice.between(1, 3), isJob: dice.chance(0.6), skips: dice.chance(0.3) };
+      const isNew = wanted === undefined;
+      wanted = {
+        data: dice.between(1, 3),
+        isJob: dice.chance(0.6),
+        skips: dice.chance(0.3),
+        priority: dice.pick([0, 0, 3, 7]),
+      };
       knowsLastRun &&= wanted.skips;
       const definition = {
         ...FIXED,
+        priority: wanted.priority || undefined,
         payload: Buffer.from(String(wanted.data)),
         ...(wanted.isJob && { submitsJob: true as const }),
         ...(wanted.skips && { skipIfUnfinished: true as const }),
       };
       driver.plan({ kind: 'schedule', op: 'put', name: 's', definition, sealing: SEALING.WAIVED });
+      if (isNew) nextMs = nowMs() + FIXED.everyMs;
     },
     pass() {
       driver.wait(PERIOD_SECONDS);
       while (engine.nextDeadlineUs() <= driver.nowUs) driver.cycle(() => engine.planDue());
-      if (wanted && !isPaused && !(knowsLastRun && pending.length > 0)) addRun();
+      if (wanted && !isPaused && !(knowsLastRun && pending.length > 0)) addRun(nextMs);
+      nextMs += FIXED.everyMs;
     },
     run() {
       const outcome = act('run');
       if (wanted === undefined) return;
       expect('jobId' in outcome && outcome.jobId !== undefined).toBe(wanted.isJob);
-      addRun();
+      addRun(nowMs());
     },
     pause() {
       isPaused = wanted !== undefined && !isPaused;
@@ -67,8 +78,21 @@ function play(seed: number): void {
       [wanted, isPaused, knowsLastRun] = [undefined, false, false];
     },
     work() {
-      const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 1000, autoAck: true });
-      expect(messages.map(({ data }) => data)).toEqual(pending.map(({ data }) => data));
+      // The partition has the highest priority of its runs, so it goes before another only if one of them is above 5.
+      const rival = pushCommand([{ queue: 'q', partition: 'rival', data: 0 }], {
+        idBase: driver.mintId(),
+        hashKey: driver.hashKey,
+      });
+      driver.plan({ ...rival, priorities: Uint8Array.of(5) });
+      const pop = () => driver.pop({ queue: 'q', group: 'g', batch: 1000, autoAck: true }).messages;
+      const runs = pending.map(({ data, dueMs }) => ({
+        data,
+        headers: { 'scheduled-for': new Date(dueMs).toISOString() },
+      }));
+      const isUrgent = pending.some(({ priority }) => priority > 5);
+      expect([pop(), pop()], `seed ${seed}`).toMatchObject(
+        isUrgent ? [runs, [{ data: 0 }]] : [[{ data: 0 }], runs],
+      );
       done += pending.filter(({ isJob }) => isJob).length;
       pending = [];
     },

@@ -35,7 +35,6 @@ export {
   headersOf,
   headersSizeAt,
   isHeaderName,
-  joinContent,
   LINK_HEADER,
   originalIdOf,
   putHeadersPrefix,
@@ -150,6 +149,7 @@ export type {
 } from './commands/outcomes.ts';
 export { parsePartitionId, partitionColumn, partitionIdText } from './commands/partition-id.ts';
 export { clientRequestId } from './commands/request-id.ts';
+export type { SentMessage } from './commands/sent-message.ts';
 export { isUuidText, parseTenant, TENANT_BYTES_MAX } from './commands/tenant.ts';
 export type {
   Command,
@@ -339,7 +339,7 @@ export { FeedWriter } from './features/routing/feed-response.ts';
 export { PayloadFields } from './features/routing/payload-fields.ts';
 export { withMeantNumbers } from './features/routing/stored-numbers.ts';
 export { FEED_WHERE, readWhere, whereText, type Where } from './features/routing/where.ts';
-export { MISSED_POLICIES, scheduleTxn } from './features/schedules/feature.ts';
+export { MISSED_POLICIES, scheduleTxn, withDueTime } from './features/schedules/feature.ts';
 export type {
   PutScheduleCommand,
   ScheduleCommand,

@@ -91,6 +91,7 @@ const SCHEDULE = {
   timezone: ['UTC', 'Europe/Rome'],
   everyMs: [1001, 5_400_000],
   missed: ['latest', 'all', 'none'],
+  priority: [0, 1, 9],
   skipIfUnfinished: FLAGS,
   job: FLAGS,
 };
@@ -183,7 +184,8 @@ async function configure(cli: Cli, seed: number): Promise<void> {
 async function settingsOf(cli: Cli): Promise<Record<string, unknown>> {
   const all = {};
   const add = (prefix: string, names: object, from = {}) => {
-    for (const name of Object.keys(names).filter((it) => !WITHOUT_EFFECT.includes(it)))
+    const ignored = names === QUEUE ? WITHOUT_EFFECT : [];
+    for (const name of Object.keys(names).filter((it) => !ignored.includes(it)))
       all[prefix + name.replace('everyMs', 'every')] = from[name];
   };
   for (const name of NAMES) {

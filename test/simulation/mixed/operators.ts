@@ -8,7 +8,17 @@ import type { Command, ConfigureCommand, QueueOptionsPatch } from '@queen-ts/pro
 import { FILTERS } from './consumers.ts';
 import { anyOptions, presetOptions } from './options.ts';
 import { timerFor } from './producers.ts';
-import { GROUP, QUEUES, read, READERS, remove, SOURCES, submit, TENANT } from './scene.ts';
+import {
+  ENTITIES,
+  GROUP,
+  QUEUES,
+  read,
+  READERS,
+  remove,
+  SOURCES,
+  submit,
+  TENANT,
+} from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
 export const SCHEDULE = 'tick';
@@ -281,6 +291,7 @@ export function* useFeature(scene: Scene): Script {
     queue,
     partition,
     headers: none,
+    priority: partition === ENTITIES[0] ? 5 : undefined,
     payload,
     fingerprint: none,
     producerSub: undefined,

@@ -18,6 +18,7 @@ export function fillSchedules(driver: EngineDriver): void {
   const parse = (more = {}) =>
     parseSchedule(encodeUtf8(JSON.stringify({ ...body, ...more })), {
       tenant: DEFAULT_TENANT,
+      partition: 'runs',
       producerSub: 'somebody',
       headerLimits: HEADER_LIMITS_DEFAULT,
     });
@@ -25,7 +26,7 @@ export function fillSchedules(driver: EngineDriver): void {
   for (const name of ['fires', 'paused', 'deleted']) {
     plan(driver, { ...put, name, definition: parse() });
   }
-  plan(driver, { ...put, name: 'job', definition: parse({ job: true }) });
+  plan(driver, { ...put, name: 'job', definition: parse({ job: true, priority: 7 }) });
   plan(driver, { kind: 'schedule', op: 'run', name: 'job' });
   plan(driver, { kind: 'schedule', op: 'pause', name: 'paused' });
   plan(driver, { kind: 'schedule', op: 'run', name: 'paused' });

@@ -12,7 +12,7 @@ import { withExamples } from '../conventions/help.ts';
 import { stringifyJson } from '../conventions/json.ts';
 import { printPages } from '../conventions/pages.ts';
 import { formatDuration } from '../conventions/text.ts';
-import { addPair, parseDuration, parseName } from '../conventions/values.ts';
+import { addPair, parseDuration, parseName, wholeNumber } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 import { readJsonArgument } from '../input/json-argument.ts';
 import { listCommand } from './list-command.ts';
@@ -20,7 +20,9 @@ import type { ListOptions } from './list-command.ts';
 import { shortTime } from './message-columns.ts';
 
 interface PutOptions
-  extends ConnectionOptions, Pick<ScheduleOptions, 'missed' | 'skipIfUnfinished' | 'job'> {
+  extends
+    ConnectionOptions,
+    Pick<ScheduleOptions, 'priority' | 'missed' | 'skipIfUnfinished' | 'job'> {
   readonly data: string;
   readonly cron?: string;
   readonly timezone?: string;
@@ -94,12 +96,18 @@ function addPut(parent: Command, context: CliContext): void {
       parseName,
     )
     .option('-H, --header <name=value>', 'add a header; may be repeated', addPair)
+    .option(
+      '--priority <number>',
+      'from 0 to 9; its partition goes before lower ones',
+      wholeNumber(0, 9),
+    )
     .action((name: string, queue: string, options: PutOptions) => {
-      const { data, partition, header: headers, missed, skipIfUnfinished, job } = options;
+      const { data, partition, header: headers, priority, missed, skipIfUnfinished, job } = options;
       const schedule = {
         queue,
         partition,
         headers,
+        priority,
         missed,
         skipIfUnfinished,
         job,
@@ -156,6 +164,7 @@ function addReads(parent: Command, context: CliContext): void {
           ['Name', schedule.name],
           ['Queue', schedule.queue],
           ['Partition', schedule.partition],
+          ['Priority', schedule.priority],
           ['Submits jobs', schedule.job && 'yes'],
           ['When', whenOf(schedule)],
           ['Missed runs', schedule.missed],

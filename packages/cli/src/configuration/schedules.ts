@@ -6,7 +6,7 @@ import { readDuration } from '@queen-ts/client/internal';
 import { compact, stringifyJson } from '../conventions/json.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { flag, json, mapping, oneOf, text, texts } from './yaml-fields.ts';
+import { flag, json, mapping, oneOf, text, texts, wholeIn } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
@@ -30,6 +30,7 @@ const SCHEDULE = mapping(
     skipIfUnfinished: flag,
     job: flag,
     headers: texts,
+    priority: wholeIn('a whole number from 0 to 9', 0, 9),
     payload: json,
   },
   'name',
@@ -48,6 +49,7 @@ const DEFAULTS: Readonly<Record<string, unknown>> = {
   missed: 'latest',
   skipIfUnfinished: false,
   job: false,
+  priority: 0,
 };
 
 /** Reads a schedule of a file. */
@@ -73,6 +75,7 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
       skipIfUnfinished,
       job,
       headers,
+      priority,
       payload,
     } = await queen.schedules.get(name);
     return normalized({
@@ -85,6 +88,7 @@ export async function fetchSchedule(queen: Queen, name: string): Promise<Definit
       skipIfUnfinished,
       job,
       headers,
+      priority,
       payload: stringifyJson(payload),
     } as Definition);
   } catch (error) {

@@ -1662,6 +1662,8 @@ export interface ScheduleDetail {
   readonly name: string;
   readonly queue: string;
   readonly partition: string;
+  /** Only when above 0. */
+  readonly priority?: number;
   readonly cron: string | null;
   readonly timezone: string | null;
   readonly everyMs: number | null;
@@ -1731,6 +1733,8 @@ export interface ScheduleRow {
   readonly name: string;
   readonly queue: string;
   readonly partition: string;
+  /** Only when above 0. */
+  readonly priority?: number;
   readonly cron: string | null;
   readonly timezone: string | null;
   readonly everyMs: number | null;
@@ -4344,6 +4348,11 @@ type ScheduleBody = {
   readonly partition?: string | null | undefined;
   /** Delivered with the message and never encrypted. By default at most 64 and 8 KiB. */
   readonly headers?: Record<string, string> | null | undefined;
+  /**
+   * Until a group has passed the message, its partition goes before those of its key with a lower
+   * priority.
+   */
+  readonly priority?: number | null | undefined;
   /** Five fields, or six with seconds in front. Send either this or `everyMs`. */
   readonly cron?: string | null | undefined;
   /** The IANA zone of `cron`. Default: `UTC`. */

@@ -6,6 +6,7 @@ import { api, queryString } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
 import { readHeaders } from '../input/headers.ts';
 import { refuseExtra } from '../input/narrowing.ts';
+import { readPriority } from '../input/priority.ts';
 import { encodePayload } from '../produce/items.ts';
 import type { PushEnvelope } from '../produce/push-types.ts';
 
@@ -14,6 +15,7 @@ const OPTION_NAMES = [
   'payload',
   'partition',
   'headers',
+  'priority',
   'cron',
   'timezone',
   'every',
@@ -28,7 +30,10 @@ export type ScheduleOptions<T = unknown> = {
   /** Any JSON value of at most 64 KiB. */
   readonly payload: T;
   readonly partition?: string | number | undefined;
+  /** Each run also gets `scheduled-for`, the time for which it was due. */
   readonly headers?: PushEnvelope['headers'];
+  /** From 0, the default, to 9. */
+  readonly priority?: number | undefined;
   /** Which occurrences fire after an outage of more than a minute. Default: `latest`. */
   readonly missed?: 'latest' | 'all' | 'none' | undefined;
   /** Skips a run while the message of the last one is not settled. */
@@ -80,6 +85,7 @@ export class Schedules {
       queue: nonEmpty('queue', options.queue),
       partition: partition === undefined ? undefined : identifier('partition', partition),
       headers: readHeaders(options.headers),
+      priority: readPriority(options.priority),
       cron,
       timezone,
       everyMs: typeof every === 'string' ? Math.round(durationMs('every', every)) : every,

@@ -1,18 +1,31 @@
 // Generated values through the codecs of the engine's rows and records.
 
-import { ByteWriter } from '@queen-ts/base';
+import { ByteWriter, utf8Size } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
-import { payloadOf } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import {
+  decodeEnvelope,
+  encodeEnvelope,
+  ENVELOPE_FIXED_BYTES_MAX,
+  writeEnvelope,
+} from '../messaging/envelope/envelope.ts';
+import { decodeOldJobMessage, encodeOldJobMessage } from '../migrations/held-messages/index.ts';
 import { decodeMark, encodeMark } from '../state/erasure-marks.ts';
 import { decodeSurvivor, encodeSurvivor, placeKeyOf } from '../state/survivors.ts';
 import { tableKey } from '../tables/table-keys.ts';
 import { decodeJob, decodeJobHead, encodeJob } from './jobs/records/record.ts';
 import { Schedules } from './schedules/state.ts';
-import { ERASURE_MARK, JOB, SCHEDULE, SURVIVOR, TIMER_RECORD, TIMER_ROW } from './testing/rows.ts';
+import {
+  ENVELOPE,
+  ERASURE_MARK,
+  JOB,
+  SCHEDULE,
+  STAMP,
+  SURVIVOR,
+  TIMER_ROW,
+} from './testing/rows.ts';
 import { delayedKey } from './timers/key.ts';
-import { readRecord, writeRecord } from './timers/record.ts';
 import { Timers } from './timers/state.ts';
 
 /** The tables need only a budget from the state. */
@@ -26,12 +39,13 @@ test('a job', async () => {
   });
 });
 
-test('a schedule', async () => {
-  const schedules = new Schedules(STATE);
+test.each([7, 8])('a schedule at cluster version %i', async (clusterVersion) => {
+  const schedules = new Schedules({ ...STATE, clusterVersion });
   const key = tableKey('tenant', 'name');
   await forAll(SCHEDULE, (row) => {
     schedules.put(key, row);
-    expect(schedules.get(key)).toEqual(row);
+    const priority = clusterVersion === 7 ? undefined : row.definition.priority;
+    expect(schedules.get(key)).toEqual({ ...row, definition: { ...row.definition, priority } });
   });
 });
 
@@ -44,12 +58,28 @@ test('the row of a timer', async () => {
   });
 });
 
-test('the record of a timer', async () => {
-  await forAll(fc.tuple(TIMER_RECORD, fc.nat(300)), ([record, start]) => {
+test('an envelope, with and without a stamp', async () => {
+  await forAll(fc.tuple(ENVELOPE, STAMP, fc.nat(300)), ([envelope, stamp, start]) => {
+    expect(decodeEnvelope(encodeEnvelope(envelope))).toEqual(envelope);
     const writer = new ByteWriter();
     writer.reserve(start);
-    const row = { entryIndex: 1, ...writeRecord(writer, record) };
-    expect(readRecord({ payload: payloadOf(writer.written()) }, row)).toEqual(record);
+    writeEnvelope(writer, envelope, stamp);
+    const bytes = writer.written().subarray(start);
+    expect(decodeEnvelope(bytes)).toEqual({ ...envelope, ...stamp });
+    const { partition, producerSub, headers, payload } = envelope;
+    const head = decodeEnvelope(bytes.subarray(0, bytes.length - payload.length));
+    expect(head).toEqual({ ...envelope, ...stamp, payload: new Uint8Array(0) });
+    const textSize = utf8Size(partition) + utf8Size(stamp.txn) + utf8Size(producerSub ?? '');
+    const fixedSize = bytes.length - textSize - headers.length - payload.length;
+    expect(fixedSize).toBeLessThanOrEqual(ENVELOPE_FIXED_BYTES_MAX);
+  });
+});
+
+test("a held job's message below cluster version 8, which no envelope looks like", async () => {
+  await forAll(ENVELOPE, (envelope) => {
+    const ofJob = { partition: envelope.partition, isSealed: envelope.isSealed };
+    expect(decodeOldJobMessage(encodeOldJobMessage(envelope), ofJob)).toEqual(envelope);
+    expect(decodeOldJobMessage(encodeEnvelope(envelope), ofJob)).toBeUndefined();
   });
 });
 

@@ -85,6 +85,8 @@ export interface JobEvents {
   delayed(cursorRow: number, offset: number, untilUs: number): void;
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
+  /** The priority of the job that has failed with this dead letter of a queue and partition, if any has. */
+  priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined;
   /** A dead letter's copy is now the newest message of a partition. */
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
   /** Whether an open job has the key of the caller's job `id`, or a child of that job is lost. */

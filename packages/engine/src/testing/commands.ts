@@ -8,7 +8,6 @@ import {
   DEFAULT_PARTITION,
   HEADER_LIMITS_DEFAULT,
   ID_WORDS,
-  joinContent,
   MINTED_TXN,
   partitionColumn,
   PUSH_GROUP,
@@ -111,10 +110,10 @@ export function pushCommand(
     }
     const headers = storedHeaders(Object.entries(item.headers ?? {}), HEADER_LIMITS_DEFAULT);
     assert(typeof headers !== 'string', 'invalid headers');
-    const payload = joinContent({
-      headers,
-      payload: encodeUtf8(JSON.stringify(item.data ?? null)),
-    });
+    const json = encodeUtf8(JSON.stringify(item.data ?? null));
+    const payload = new Uint8Array(headers.length + json.length);
+    payload.set(headers);
+    payload.set(json, headers.length);
     columns[at + PUSH_ITEM.PAYLOAD_START] = body.add(payload);
     columns[at + PUSH_ITEM.PAYLOAD_LENGTH] = payload.length;
   });

@@ -12,6 +12,7 @@ import {
   isMarked,
   MINTED_TXN,
   PUSH_STATUS,
+  headersOf,
   splitContent,
   stepAt,
 } from '@queen-ts/protocol';
@@ -59,6 +60,7 @@ export interface StoredMessage {
   readonly id: string;
   readonly messageId: string;
   readonly data: unknown;
+  readonly headers?: object | undefined;
   readonly createdUs: number;
 }
 
@@ -470,7 +472,7 @@ export class EngineDriver {
       const messageId = formatUuid(block.messageId(span.first + i));
       const idLength = spans[at + BLOCK_FRAME.TXN_LENGTH]!;
       const start = spans[at + BLOCK_FRAME.PAYLOAD_START]!;
-      const { payload } = splitContent(
+      const { headers, payload } = splitContent(
         bytes.subarray(start, start + spans[at + BLOCK_FRAME.PAYLOAD_LENGTH]!),
       );
       return {
@@ -478,6 +480,7 @@ export class EngineDriver {
         id: idLength === MINTED_TXN ? messageId : text(BLOCK_FRAME.TXN_START, idLength),
         messageId,
         data: JSON.parse(decodeUtf8(payload, 0, payload.length) ?? '') as unknown,
+        ...(headers.length > 0 && { headers: headersOf(headers) }),
         createdUs: block.createdUs,
       };
     });

@@ -1,11 +1,6 @@
 // Messages that HTTP clients pushed, as Kafka records.
 
-import {
-  HEADER_LIMITS_DEFAULT,
-  joinContent,
-  storedHeaders,
-  withOriginalId,
-} from '@queen-ts/protocol';
+import { HEADER_LIMITS_DEFAULT, storedHeaders, withOriginalId } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { recordsOf } from '../testing/batches.ts';
@@ -22,7 +17,7 @@ function batchesOf(messages, { partition = 'p', marksAppendTimes = false } = {})
   record.setBlock(Buffer.from(partition), 0, partition.length, APPENDED_MS);
   writer.begin(chunks, 0, marksAppendTimes);
   const contents = messages.map(([payload, headers]) =>
-    joinContent({ headers, payload: Buffer.from(payload) }),
+    Buffer.concat([headers, Buffer.from(payload)]),
   );
   const block = new Uint8Array(Buffer.concat(contents));
   let start = 0;

@@ -84,7 +84,7 @@ export function withOriginalId(headers: Uint8Array, transactionId: string): Uint
   return storedForm(`${id},"headers":${decodeUtf8(headers, HEADERS_PREFIX_SIZE, headers.length)!}`);
 }
 
-/** Adds a reserved header to the stored headers of a new message. */
+/** Adds a header of the broker's to the stored headers of a new message. */
 export function withHeader(stored: Uint8Array, name: string, value: string): Uint8Array {
   return storedForm(JSON.stringify({ ...headersOf(stored), [name]: value }));
 }

@@ -166,6 +166,7 @@ function ScheduleFacts({ schedule }: { readonly schedule: ScheduleDetail }): Rea
         Name: <Id>{schedule.name}</Id>,
         Queue: <Text>{schedule.queue}</Text>,
         Partition: <Text>{schedule.partition}</Text>,
+        Priority: schedule.priority,
         'Each run': schedule.job && 'Submits a job',
         When: <When schedule={schedule} />,
         'Next runs': schedule.paused ? (

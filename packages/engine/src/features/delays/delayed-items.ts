@@ -16,6 +16,7 @@ import {
   splitContent,
 } from '@queen-ts/protocol';
 import type { Id128, PushCommand, Refused } from '@queen-ts/protocol';
+import { ENVELOPE_FIXED_BYTES_MAX } from '../../messaging/envelope/envelope.ts';
 import { PushPlan } from '../../messaging/push/push-plan.ts';
 import { missingKey, sealingOf } from '../../messaging/push/sealing.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../../messaging/queues/create.ts';
@@ -29,7 +30,6 @@ import { admitKvCall, refuseBeyondHorizon, refuseMoreTimers } from '../quotas/fe
 import { queueHolder } from '../quotas/holders.ts';
 import { addressOf, delayedKey } from '../timers/key.ts';
 import { refuseSwitchedOff, writeTimer } from '../timers/plan.ts';
-import { TIMER_HEAD_FIXED_BYTES_MAX } from '../timers/record.ts';
 import { noteDelayed } from '../timers/remove-delayed.ts';
 import { DEDUP_KEY_SIZE, indexRowBytes, TIMER_VALUE_BYTES_MAX, Timers } from '../timers/state.ts';
 
@@ -158,7 +158,7 @@ class HeldItems implements DelayedItems {
       txn,
       producerSub,
       isSealed: sealing === SEALING.SEALED,
-      priority: this.#command.priorities?.[position] ?? 0,
+      priority: this.#command.priorities?.[position],
     });
     context.emit({ ...put, dedupKey });
     if (known !== undefined) noteDelayed(state, known, key);
@@ -195,7 +195,7 @@ class HeldItems implements DelayedItems {
   /** An upper bound on the size of the held items in the log. */
   #recordBytes(): number {
     const { groupColumns, itemColumns, producerSub } = this.#command;
-    let bytes = this.#held.length * (TIMER_HEAD_FIXED_BYTES_MAX + 3 * (producerSub?.length ?? 0));
+    let bytes = this.#held.length * (ENVELOPE_FIXED_BYTES_MAX + 3 * (producerSub?.length ?? 0));
     for (const { position, group } of this.#held) {
       const item = position * PUSH_ITEM.WIDTH;
       bytes += this.#hasId(position) ? itemColumns[item + PUSH_ITEM.TXN_LENGTH]! : NAME_BYTES;

@@ -43,6 +43,7 @@ import {
 } from './cancellation/provisional-cursors.ts';
 import {
   JOB_FLAG,
+  PRIORITY_SHIFT,
   concernsGroup,
   hasFlag,
   isJobFor,
@@ -394,12 +395,22 @@ export class JobTracker implements JobEvents {
     });
   }
 
+  priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined {
+    const job = this.#jobOfLetter(letter, queue, partition);
+    return job && job.flags >>> PRIORITY_SHIFT;
+  }
+
+  #jobOfLetter(letter: ReplayedLetter, queue: QueueState, partition: string): Job | undefined {
+    const job = this.#jobs.find(queue.tenant, jobIdIn(letter.transactionId) ?? '');
+    return job && isLetterOf(job, letter.number, queue.name, partition) ? job : undefined;
+  }
+
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void {
     const state = this.#state;
     const row = rowNamed(state, queue, partition);
     const place = placeAt(state, row, state.partitions.tail.get(row) - 1);
-    const job = this.#jobs.find(queue.tenant, jobIdIn(letter.transactionId) ?? '');
-    if (job === undefined || !isLetterOf(job, letter.number, queue.name, partition))
+    const job = this.#jobOfLetter(letter, queue, partition);
+    if (job === undefined)
       noteStrayCopy(this.#context, placeAt(state, letter.row, letter.offset), place);
     else this.#moveToCopy(job, queue, partition, place);
     unblockGroupsLater(this.#context, place);

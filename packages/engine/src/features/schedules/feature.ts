@@ -15,6 +15,11 @@ import { decodeSchedule, Schedules } from './state.ts';
 export const SCHEDULES: EngineFeature = {
   commands: { schedule: planSchedule },
   effects: {
+    scheduleSet: {
+      apply: (state, { key, row: value }) =>
+        state.feature(Schedules).put(key, decodeSchedule({ value })),
+      livePayload: null,
+    },
     schedulePut: {
       apply(state, effect) {
         const schedules = state.feature(Schedules);

@@ -2,19 +2,17 @@
 // exactly once, whichever leader commits that entry.
 
 import { formatTimestampMs } from '@queen-ts/base';
-import { joinContent, PUSH_STATUS, scheduleTxn, SEALING } from '@queen-ts/protocol';
-import type {
-  Refused,
-  ScheduleDefinition,
-  ScheduleProgress,
-  ScheduleRow,
-} from '@queen-ts/protocol';
+import { PUSH_STATUS, scheduleTxn, withDueTime } from '@queen-ts/protocol';
+import type { Refused, ScheduleProgress, ScheduleRow } from '@queen-ts/protocol';
 import { byQueue, dueRowOf, dueTenantsOf } from '../../state/background/due-rows.ts';
 import { indexedKey } from '../../state/background/turn-index.ts';
 import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
+import { pushOfEnvelopes } from '../../messaging/envelope/push.ts';
+import type { Outgoing } from '../../messaging/envelope/push.ts';
 import { planAdmittedPush } from '../../messaging/push/push.ts';
-import { derivedId, singlePush } from '../../messaging/push/single-push.ts';
+import { derivedId } from '../../messaging/push/derived-id.ts';
 import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
+import { hasEnvelopes } from '../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
@@ -24,7 +22,7 @@ import { backoffUs, isHeld, mayFire } from '../timers/fire.ts';
 import { alignToClock, needsAlignment } from './align.ts';
 import { latestOccurrence, occurrenceAfter, cycleDateMs, waitingFor } from './occurrences.ts';
 import { noteRun, skipsRun } from './overlap.ts';
-import { decodeSchedule, Schedules } from './state.ts';
+import { decodeSchedule, envelopeOf, Schedules } from './state.ts';
 import { submitRun } from './submit.ts';
 
 /** A schedule that is later than this has had an outage, and its `missed` policy applies. A failover is shorter. */
@@ -102,7 +100,7 @@ function fire(context: PlanContext, name: string, row: ScheduleRow): SchedulePro
     return waitingFor(progress, nextMs);
   }
   if (skipsRun(context, name, row)) return waitingFor(progress, nextMs);
-  const run = appendRun(context, row, scheduleTxn(name, formatTimestampMs(runMs * 1000)));
+  const run = appendRun(context, row, scheduleTxn(name, formatTimestampMs(runMs * 1000)), runMs);
   if ('kind' in run)
     return failed(state, progress, run.code === 'bad_request' ? 'queue_limit' : run.code);
   noteRun(context, name, row);
@@ -127,38 +125,34 @@ interface Run {
 export function appendRun(
   context: PlanContext,
   { definition, submitsJob }: ScheduleRow,
-  transactionId: string,
+  txn: string,
+  dueMs: number,
 ): Run | Refused {
-  const run: Run | Refused = (submitsJob ? submitRun : pushRun)(context, definition, transactionId);
+  const headers = hasEnvelopes(context.state)
+    ? withDueTime(definition.headers, dueMs)
+    : definition.headers;
+  const message = {
+    queue: definition.queue,
+    txn,
+    envelope: { ...envelopeOf(definition), headers },
+  };
+  const run: Run | Refused = (submitsJob ? submitRun : pushRun)(context, message);
   const { fires } = context.state.feature(Schedules);
   if (!('kind' in run)) fires[run.isDuplicate ? 'duplicate' : 'appended'] += 1;
   return run;
 }
 
-function pushRun(
-  context: PlanContext,
-  definition: ScheduleDefinition,
-  transactionId: string,
-): Run | Refused {
+function pushRun(context: PlanContext, message: Outgoing): Run | Refused {
   const { state, scope } = context;
-  const { queue, partition, fingerprint, producerSub = null } = definition;
-  const content = joinContent(definition);
+  const { queue, txn, envelope } = message;
+  const bytes = envelope.headers.length + envelope.payload.length;
   const refusal =
-    refuseDemandOverQuota(context, { queues: new Set([queue]), bytes: content.length }) ??
+    refuseDemandOverQuota(context, { queues: new Set([queue]), bytes }) ??
     refuseOverQueueLimit(context, queue);
   if (refusal !== undefined) return refusal;
   const known = scope.queueNamed(queue);
   chargeWork(state, known === undefined ? WORK.NEW_QUEUE : partitionWork(known));
-  const push = singlePush(context, {
-    queue,
-    partition,
-    transactionId,
-    content,
-    messageId: derivedId(context, transactionId),
-    producerSub,
-    // A payload that was stored before its queue began to encrypt stays plain until the next PUT.
-    sealing: fingerprint.length > 0 ? SEALING.SEALED : SEALING.WAIVED,
-  });
+  const push = pushOfEnvelopes(context, [message], derivedId(context, txn));
   const { statuses, errors } = planAdmittedPush(context, push);
   const error = errors?.get(0);
   if (error !== undefined) return { kind: 'refused', ...error };

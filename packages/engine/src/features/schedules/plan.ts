@@ -1,6 +1,6 @@
 // Creates, changes, pauses, runs and deletes schedules. Every refusal comes before the first effect.
 
-import { formatUuid } from '@queen-ts/base';
+import { cloneBytes, formatUuid } from '@queen-ts/base';
 import { isGranted, scheduleTxn, SEALING, versionOfCapability } from '@queen-ts/protocol';
 import type {
   OutcomeFor,
@@ -12,10 +12,12 @@ import type {
   ScheduleRow,
   ScheduleTiming,
 } from '@queen-ts/protocol';
+import { encodeEnvelope } from '../../messaging/envelope/envelope.ts';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
-import { derivedId } from '../../messaging/push/single-push.ts';
+import { derivedId } from '../../messaging/push/derived-id.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
+import { hasEnvelopes, oldSchedulePut } from '../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
@@ -26,7 +28,7 @@ import { refuseSwitchedOff } from '../timers/plan.ts';
 import { appendRun } from './fire.ts';
 import { occurrenceAfter, cycleDateMs, waitingFor } from './occurrences.ts';
 import { noteRun } from './overlap.ts';
-import { Schedules } from './state.ts';
+import { envelopeOf, Schedules } from './state.ts';
 
 type ScheduleOutcome = OutcomeFor<'schedule'>;
 
@@ -88,12 +90,21 @@ function put(
     : restarted(context, definition, { ...(old?.progress ?? NEVER_RAN), nextMs: nowMs });
   if ('kind' in progress) return progress;
   const createdUs = old?.createdUs ?? state.nowUs;
-  const row = { createdUs, updatedUs: state.nowUs, definition, progress, overlap, submitsJob };
+  const row = {
+    ...old,
+    createdUs,
+    updatedUs: state.nowUs,
+    definition,
+    progress,
+    overlap,
+    submitsJob,
+  };
   const schedules = state.feature(Schedules);
+  const value = cloneBytes(schedules.encode(row));
   const { tenant } = context.scope;
   const growth = featureGrowth(
     'schedules',
-    schedules.growthOf(key, row),
+    schedules.table.growthOf(key, value.length),
     () => schedules.usage.get(tenant)?.bytes ?? 0,
   );
   const refusal =
@@ -104,7 +115,9 @@ function put(
     context.quotas.refuseStateGrowth(context, growth) ??
     admitKvCall(context, 'write');
   if (refusal !== undefined) return refusal;
-  context.emit({ kind: 'schedulePut', key, ...row });
+  context.emit(
+    hasEnvelopes(state) ? { kind: 'scheduleSet', key, row: value } : oldSchedulePut(key, row),
+  );
   return outcomeOf(old === undefined ? 'created' : 'updated', row);
 }
 
@@ -124,7 +137,8 @@ function setPaused(
 
 function runNow(context: PlanContext, name: string, row: ScheduleRow): ScheduleOutcome | Refused {
   const transactionId = scheduleTxn(name, `manual-${formatUuid(derivedId(context, name))}`);
-  const run = refusePaused(context) ?? appendRun(context, row, transactionId);
+  const run =
+    refusePaused(context) ?? appendRun(context, row, transactionId, cycleDateMs(context.state));
   if ('kind' in run) return run;
   noteRun(context, name, row);
   const key = tableKey(context.scope.tenant, name);
@@ -169,16 +183,15 @@ function isSameTiming(a: ScheduleTiming, b: ScheduleTiming): boolean {
   return a.cron === b.cron && a.timezone === b.timezone && a.everyMs === b.everyMs;
 }
 
-/** The producer is not compared: each instance of a service may have a token of its own. */
 function isSameMessage(a: ScheduleDefinition, b: ScheduleDefinition): boolean {
-  return (
-    a.queue === b.queue &&
-    a.partition === b.partition &&
-    a.missed === b.missed &&
-    isEqual(a.headers, b.headers) &&
-    isEqual(a.fingerprint, b.fingerprint) &&
-    (a.fingerprint.length > 0 || isEqual(a.payload, b.payload))
-  );
+  return a.queue === b.queue && a.missed === b.missed && isEqual(comparedOf(a), comparedOf(b));
+}
+
+/** Without the producer: each instance of a service may have a token of its own. Two seals of one payload differ. */
+function comparedOf(definition: ScheduleDefinition): Uint8Array {
+  const envelope = envelopeOf(definition);
+  const payload = envelope.isSealed ? definition.fingerprint : envelope.payload;
+  return encodeEnvelope({ ...envelope, payload, producerSub: null });
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {

@@ -2,8 +2,15 @@
 // replicated calendar, not a log time. The value is described in docs/internals/format/entry.md.
 
 import { assert, ByteReader, ByteWriter } from '@queen-ts/base';
-import type { EffectOf, ScheduleRow } from '@queen-ts/protocol';
+import type { EffectOf, ScheduleDefinition, ScheduleRow, ScheduleTiming } from '@queen-ts/protocol';
 import { MISSED_POLICIES } from '@queen-ts/protocol';
+import { decodeEnvelope, encodeEnvelope } from '../../messaging/envelope/envelope.ts';
+import type { Envelope } from '../../messaging/envelope/envelope.ts';
+import {
+  hasEnvelopes,
+  readOldScheduleMessage,
+  writeOldScheduleMessage,
+} from '../../migrations/held-messages/index.ts';
 import { TurnIndex } from '../../state/background/turn-index.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
@@ -14,10 +21,10 @@ import { splitTableKey } from '../../tables/table-keys.ts';
 
 const FLAG = {
   PAUSED: 1,
-  HAS_PRODUCER: 2,
   HAS_MANUAL_RUNS: 4,
   SUBMITS_JOB: 8,
   HAS_LAST_MANUAL: 16,
+  HAS_ENVELOPE: 32,
 } as const;
 
 /**
@@ -42,8 +49,10 @@ export class Schedules {
   /** Only planners call it: time zone rules differ between nodes, so its results travel in effects. */
   nextCronMs: NextCronMs | undefined = undefined;
   readonly #value = new ByteWriter({ capacity: 256 });
+  readonly #state: State;
 
   constructor(state: State) {
+    this.#state = state;
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
@@ -53,14 +62,14 @@ export class Schedules {
     return row && decodeSchedule(row);
   }
 
-  /** What {@link put} would add to the table's size; negative when the row would shrink. */
-  growthOf(key: Uint8Array, row: ScheduleRow): number {
-    return this.table.growthOf(key, encodeSchedule(this.#value, row).length);
+  /** The value of a row, as a view that is valid until the next call. */
+  encode(row: ScheduleRow): Uint8Array {
+    return encodeSchedule(this.#value, row, hasEnvelopes(this.#state));
   }
 
   /** Inserts or replaces a row. */
   put(key: Uint8Array, row: ScheduleRow): void {
-    const value = encodeSchedule(this.#value, row);
+    const value = this.encode(row);
     const old = this.table.get(key);
     if (old !== undefined) this.#count(old, -1);
     const deadlineUs = row.progress.isPaused ? Infinity : row.progress.dueUs;
@@ -82,7 +91,7 @@ export class Schedules {
 
   #count({ key, value, deadlineUs }: Row, sign: 1 | -1): void {
     const [tenant] = splitTableKey(key, 1);
-    const { queue } = decodeSchedule({ key, value, deadlineUs }).definition;
+    const { queue } = decodeSchedule({ value }).definition;
     if (sign > 0) this.turns.put({ tenant, queue }, key, deadlineUs);
     else this.turns.set({ tenant, queue }, key, Infinity);
     const usage = this.usage.get(tenant) ?? { count: 0, bytes: 0 };
@@ -96,13 +105,18 @@ export class Schedules {
   }
 }
 
-function encodeSchedule(writer: ByteWriter, row: ScheduleRow): Uint8Array {
+/** The message of every run. */
+export function envelopeOf(definition: ScheduleDefinition): Envelope {
+  const { producerSub = null, fingerprint } = definition;
+  return { ...definition, producerSub, isSealed: fingerprint.length > 0 };
+}
+
+function encodeSchedule(writer: ByteWriter, row: ScheduleRow, hasEnvelope: boolean): Uint8Array {
   const { progress, definition, manualRuns, lastManualMs } = row;
-  const { producerSub } = definition;
   writer.clear();
   writer.u8(
     (progress.isPaused ? FLAG.PAUSED : 0) |
-      (producerSub === undefined ? 0 : FLAG.HAS_PRODUCER) |
+      (hasEnvelope ? FLAG.HAS_ENVELOPE : 0) |
       (manualRuns === undefined ? 0 : FLAG.HAS_MANUAL_RUNS) |
       (lastManualMs === undefined ? 0 : FLAG.HAS_LAST_MANUAL) |
       (row.submitsJob ? FLAG.SUBMITS_JOB : 0),
@@ -120,12 +134,7 @@ function encodeSchedule(writer: ByteWriter, row: ScheduleRow): Uint8Array {
   writer.varint(definition.everyMs);
   writer.u8(MISSED_POLICIES.indexOf(definition.missed));
   writer.string(definition.queue);
-  writer.string(definition.partition);
-  if (producerSub !== undefined) writer.string(producerSub);
-  for (const bytes of [definition.fingerprint, definition.headers, definition.payload]) {
-    writer.varint(bytes.length);
-    writer.raw(bytes);
-  }
+  (hasEnvelope ? writeMessage : writeOldScheduleMessage)(writer, definition);
   if (manualRuns !== undefined) writer.varint(manualRuns);
   if (lastManualMs !== undefined) writer.varint(lastManualMs);
   const { overlap } = row;
@@ -137,7 +146,7 @@ function encodeSchedule(writer: ByteWriter, row: ScheduleRow): Uint8Array {
 }
 
 /** Decodes a row of the table. The byte arrays of the result are views into it. */
-export function decodeSchedule({ value }: Row): ScheduleRow {
+export function decodeSchedule({ value }: Pick<Row, 'value'>): ScheduleRow {
   const reader = new ByteReader(value);
   const flags = reader.u8();
   return {
@@ -158,11 +167,7 @@ export function decodeSchedule({ value }: Row): ScheduleRow {
       everyMs: reader.varint(),
       missed: MISSED_POLICIES[reader.u8()]!,
       queue: reader.string(),
-      partition: reader.string(),
-      producerSub: (flags & FLAG.HAS_PRODUCER) === 0 ? undefined : reader.string(),
-      fingerprint: reader.raw(reader.varint()),
-      headers: reader.raw(reader.varint()),
-      payload: reader.raw(reader.varint()),
+      ...(flags & FLAG.HAS_ENVELOPE ? readMessage(reader) : readOldScheduleMessage(reader, flags)),
     },
     ...((flags & FLAG.HAS_MANUAL_RUNS) !== 0 && { manualRuns: reader.varint() }),
     ...((flags & FLAG.HAS_LAST_MANUAL) !== 0 && { lastManualMs: reader.varint() }),
@@ -171,4 +176,19 @@ export function decodeSchedule({ value }: Row): ScheduleRow {
       overlap: { partition: reader.varint(), offset: reader.varint(), skipped: reader.varint() },
     }),
   };
+}
+
+function writeMessage(writer: ByteWriter, definition: ScheduleDefinition): void {
+  for (const bytes of [definition.fingerprint, encodeEnvelope(envelopeOf(definition))]) {
+    writer.varint(bytes.length);
+    writer.raw(bytes);
+  }
+}
+
+function readMessage(
+  reader: ByteReader,
+): Omit<ScheduleDefinition, keyof ScheduleTiming | 'missed' | 'queue'> {
+  const fingerprint = reader.raw(reader.varint());
+  const { producerSub, isSealed: _, ...message } = decodeEnvelope(reader.raw(reader.varint()));
+  return { ...message, fingerprint, producerSub: producerSub ?? undefined };
 }

@@ -1,8 +1,9 @@
 // The run of a schedule that submits a job.
 
 import { JOB_LIFETIMES, jobTransactionId, mintedJobId, SEALING } from '@queen-ts/protocol';
-import type { Refused, ScheduleDefinition } from '@queen-ts/protocol';
-import { derivedId } from '../../messaging/push/single-push.ts';
+import type { Refused } from '@queen-ts/protocol';
+import type { Outgoing } from '../../messaging/envelope/push.ts';
+import { derivedId } from '../../messaging/push/derived-id.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
 import { sealAgain } from '../jobs/records/secrets.ts';
@@ -11,29 +12,26 @@ import { planJobs } from '../jobs/submit/admit.ts';
 /** The transaction id of the run makes a repeat return the same job. */
 export function submitRun(
   context: PlanContext,
-  definition: ScheduleDefinition,
-  transactionId: string,
+  { queue, txn: transactionId, envelope }: Outgoing,
 ): { readonly isDuplicate: boolean; readonly jobId: string } | Refused {
-  const { queue, partition, headers, producerSub = null } = definition;
+  const { partition, producerSub, isSealed: isEncrypted } = envelope;
   const idBase = derivedId(context, transactionId);
   const id = mintedJobId(idBase, 0);
-  const isEncrypted = definition.fingerprint.length > 0;
   // The stored payload is bound to the transaction ids of the schedule, and a job's message has another.
   const payload = isEncrypted
     ? sealAgain(
         context.state,
         { tenant: context.scope.tenant, queue, partition },
-        { id, transactionId, payload: definition.payload, isEncrypted, isMinted: false },
+        { id, transactionId, payload: envelope.payload, isEncrypted, isMinted: false },
         jobTransactionId(id, undefined),
       )
-    : definition.payload;
+    : envelope.payload;
   if (payload === undefined) return LEADER_LACKS_KEY;
   const item = {
     ...JOB_LIFETIMES,
+    ...envelope,
     id,
     queue,
-    partition,
-    headers,
     payload,
     transactionId,
     group: undefined,

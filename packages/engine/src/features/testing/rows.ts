@@ -13,13 +13,20 @@ import {
   uint,
   UINT,
 } from '@queen-ts/base/testing/generators';
-import { DEFAULT_TENANT, JOB_STATES, MISSED_POLICIES, POOL_LIMITS } from '@queen-ts/protocol';
-import type { ScheduleRow } from '@queen-ts/protocol';
+import type { FieldsOf } from '@queen-ts/base/testing/generators';
+import {
+  DEFAULT_TENANT,
+  JOB_STATES,
+  MISSED_POLICIES,
+  POOL_LIMITS,
+  withOriginalId,
+} from '@queen-ts/protocol';
+import type { ScheduleRow, SentMessage } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
+import type { Envelope, Stamp } from '../../messaging/envelope/envelope.ts';
 import type { Mark } from '../../state/erasure-marks.ts';
 import type { Survivor } from '../../state/survivors.ts';
 import type { Job, JobPlace } from '../jobs/records/record.ts';
-import type { TimerRecord } from '../timers/record.ts';
 import type { TimerRow } from '../timers/state.ts';
 
 const HASH = columnOf(Uint8Array, 16, uint(8));
@@ -72,6 +79,30 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
   (job) => (job.parent === 0 ? { ...job, parentStep: 0 } : job),
 );
 
+/** Headers are in their stored form, and no payload starts like them. */
+const SENT_MESSAGE: FieldsOf<SentMessage> = {
+  partition: NAME,
+  headers: fc.oneof(
+    fc.constant(new Uint8Array(0)),
+    TEXT.map((it) => withOriginalId(new Uint8Array(0), it)),
+  ),
+  payload: BYTES.filter((it) => it[0] !== 0xff),
+  priority: maybe(fc.integer({ min: 1, max: POOL_LIMITS.priorityMax })),
+};
+
+export const ENVELOPE: fc.Arbitrary<Envelope> = recordOf({
+  ...SENT_MESSAGE,
+  producerSub: fc.option(TEXT),
+  isSealed: fc.boolean(),
+});
+
+export const STAMP: fc.Arbitrary<Stamp> = recordOf({
+  deliverUs: UINT,
+  scheduledUs: UINT,
+  messageId: ID,
+  txn: NAME,
+});
+
 export const SCHEDULE: fc.Arbitrary<ScheduleRow> = recordOf({
   createdUs: UINT,
   updatedUs: UINT,
@@ -81,9 +112,7 @@ export const SCHEDULE: fc.Arbitrary<ScheduleRow> = recordOf({
     everyMs: UINT,
     missed: fc.constantFrom(...MISSED_POLICIES),
     queue: NAME,
-    partition: NAME,
-    headers: BYTES,
-    payload: BYTES,
+    ...SENT_MESSAGE,
     fingerprint: BYTES,
     producerSub: maybe(TEXT),
   }),
@@ -119,19 +148,6 @@ export const TIMER_ROW: fc.Arbitrary<TimerRow> = recordOf(
   },
   (row) => (row.attempts === 0 ? { ...row, lastError: '' } : row),
 );
-
-export const TIMER_RECORD: fc.Arbitrary<TimerRecord> = recordOf({
-  deliverUs: UINT,
-  scheduledUs: UINT,
-  messageId: ID,
-  partition: NAME,
-  txn: NAME,
-  producerSub: fc.option(TEXT),
-  isSealed: fc.boolean(),
-  priority: fc.nat(POOL_LIMITS.priorityMax),
-  headers: fc.uint8Array(),
-  payload: BYTES,
-});
 
 /** `end` is generated as the distance from `offset`. */
 export const SURVIVOR: fc.Arbitrary<Survivor> = recordOf(

@@ -1,12 +1,12 @@
 // Firing: a timer's message is appended through the push planner and its row is removed, in one entry.
 // So a timer fires exactly once, whichever leader commits that entry.
 
-import { joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import { PUSH_STATUS } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
 import { dueRows } from '../../state/background/due-rows.ts';
 import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
+import { pushOfEnvelopes } from '../../messaging/envelope/push.ts';
 import { planUnchargedPush } from '../../messaging/push/push.ts';
-import { singlePush } from '../../messaging/push/single-push.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
@@ -150,18 +150,12 @@ export function appendMessage(
     fires.failed += 1;
     return refusal.code === 'bad_request' ? 'queue_limit' : refusal.code;
   }
-  const record = read();
-  const push = singlePush(context, {
-    queue,
-    partition: record.partition,
-    transactionId: record.txn,
-    content: joinContent(record),
-    messageId: record.messageId,
-    producerSub: record.producerSub,
-    priority: record.priority,
-    // A payload that was scheduled before its queue began to encrypt stays plain, as older messages do.
-    sealing: record.isSealed ? SEALING.SEALED : SEALING.WAIVED,
-  });
+  const envelope = read();
+  const push = pushOfEnvelopes(
+    context,
+    [{ queue, txn: envelope.txn, envelope }],
+    envelope.messageId,
+  );
   const { statuses, errors } = planUnchargedPush(context, push);
   const error = errors?.get(0)?.code;
   if (error !== undefined) fires.failed += 1;

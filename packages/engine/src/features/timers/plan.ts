@@ -11,6 +11,7 @@ import type {
   TimerOperation,
   TimersCommand,
 } from '@queen-ts/protocol';
+import { ENVELOPE_FIXED_BYTES_MAX, writeEnvelope } from '../../messaging/envelope/envelope.ts';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
 import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
@@ -28,7 +29,7 @@ import { StateSwitches } from '../state-switches/feature.ts';
 import { appendMessage, mayFire, postponed, waitingBefore } from './fire.ts';
 import { isTimerGranted, OTHERS_TIMER } from './granted.ts';
 import { splitError } from './order.ts';
-import { readHead, TIMER_HEAD_FIXED_BYTES_MAX, writeRecord } from './record.ts';
+import { readHead } from './record.ts';
 import type { TimerRecord } from './record.ts';
 import { TIMER_VALUE_BYTES_MAX, Timers } from './state.ts';
 import type { TimerRow } from './state.ts';
@@ -244,7 +245,8 @@ export function writeTimer(
   key: Uint8Array,
   record: TimerRecord,
 ): EffectOf<'timerPut'> {
-  const { recordStart, headSize, payloadSize } = writeRecord(payload, record);
+  const [recordStart, payloadSize] = [payload.length, record.payload.length];
+  writeEnvelope(payload, record, record);
   return {
     kind: 'timerPut',
     key,
@@ -252,7 +254,7 @@ export function writeTimer(
     createdUs: state.nowUs,
     entryIndex: state.entryIndex,
     recordStart,
-    headSize,
+    headSize: payload.length - recordStart - payloadSize,
     payloadSize,
     attempts: 0,
     lastError: '',
@@ -265,16 +267,13 @@ function recordOf(
   { operation, position }: { readonly operation: ScheduleOperation; readonly position: number },
 ): TimerRecord {
   return {
+    ...operation,
     deliverUs: state.nowUs + operation.delayUs,
     scheduledUs: state.nowUs,
     messageId: idPlus(idBase, position),
-    partition: operation.partition,
     txn: timerTxn(operation, idBase, position),
     producerSub,
     isSealed: operation.sealing === SEALING.SEALED,
-    priority: operation.priority ?? 0,
-    headers: operation.headers,
-    payload: operation.payload,
   };
 }
 
@@ -282,5 +281,5 @@ function recordSizeMax(schedule: ScheduleOperation, producerSub: string | null):
   const { partition, txn, headers, payload } = schedule;
   const txnSize = txn === undefined ? UUID_TEXT_SIZE : utf8Size(txn);
   const textSize = utf8Size(partition) + txnSize + utf8Size(producerSub ?? '');
-  return TIMER_HEAD_FIXED_BYTES_MAX + textSize + headers.length + payload.length;
+  return ENVELOPE_FIXED_BYTES_MAX + textSize + headers.length + payload.length;
 }

@@ -4,7 +4,9 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import { copyMessage, copySizeMax, EFFECT, TRANSACTION_ID_BYTES_MAX } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
+import { hasEnvelopes } from '../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { Priorities } from '../../state/pools/priorities.ts';
 import { SEALED_TEXT_OVERHEAD } from '../../state/sealed-text.ts';
 import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, partitionWork, WORK } from '../../state/work.ts';
@@ -30,6 +32,10 @@ const JSON_BYTES_PER_UNIT = 6;
 /** Separates the error text from the details. This byte never occurs in UTF-8. */
 export const DETAILS_MARK = 0xff;
 
+/** Comes before the error text, with a priority in the next byte. It never occurs in UTF-8 either. */
+export const PRIORITY_MARK = 0xfe;
+export const PRIORITY_BYTES = 2;
+
 /** A dead letter to be filed. */
 export interface DeadLetter {
   readonly partition: number;
@@ -48,6 +54,9 @@ export function fileDeadLetter(context: PlanContext, letter: DeadLetter): void {
   const recordStart = payload.length;
   const blockSize = copyMessage(payload, block, letter.offset - block.baseOffset);
   const queue = state.queueOf(state.partitions.numbers.get(letter.partition))!;
+  // A block has no priorities, so this is the one with which the message was delivered.
+  const priority = state.feature(Priorities).from(letter.partition, letter.offset);
+  if (priority > 0 && hasEnvelopes(state)) payload.raw(Uint8Array.of(PRIORITY_MARK, priority));
   payload.raw(encodeUtf8(storedError(state, queue, letter.error, ERROR_BYTES_MAX)));
   if (letter.details !== undefined) {
     payload.u8(DETAILS_MARK);
@@ -84,7 +93,8 @@ export function deadLetterCostMax(
     ERROR_BYTES_MAX,
     letter.error.length * STORED_BYTES_PER_UNIT + SEALED_TEXT_OVERHEAD,
   );
-  const recordSize = copySizeMax(block, letter.offset - block.baseOffset) + errorSize;
+  const recordSize =
+    copySizeMax(block, letter.offset - block.baseOffset) + PRIORITY_BYTES + errorSize;
   return Math.max(COST_BYTES_MIN, recordSize) + noticeCostOf(state, letter, block);
 }
 

@@ -1,13 +1,14 @@
 // `deadLetterNoticeQueue`: the entry that files a dead letter also appends a message about it to another queue.
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { originalIdOf, SEALING } from '@queen-ts/protocol';
+import { originalIdOf } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import { PARTITIONS_FULL } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { planUnchargedPush } from '../push/push.ts';
-import { derivedId, singlePush } from '../push/single-push.ts';
+import { pushOfEnvelopes } from '../envelope/push.ts';
+import { derivedId } from '../push/derived-id.ts';
 import { ensureQueue, refuseAnotherQueue } from '../queues/create.ts';
 import { NOTICE_ERROR_LENGTH_MAX } from './file.ts';
 import { deadLetterId } from './id.ts';
@@ -75,17 +76,16 @@ interface Notice extends Readonly<Record<(typeof NOTICE_FIELDS)[number], unknown
 
 function append(context: PlanContext, queue: string, notice: Notice): void {
   if (!context.spent.queue) ensureQueue(context, queue);
-  const transactionId = `dead-letter:${notice.deadLetterId}`;
-  const push = singlePush(context, {
-    queue,
+  const txn = `dead-letter:${notice.deadLetterId}`;
+  const envelope = {
     partition: notice.partition,
-    transactionId,
-    content: encodeUtf8(JSON.stringify(notice)),
-    messageId: derivedId(context, transactionId),
+    headers: new Uint8Array(0),
+    payload: encodeUtf8(JSON.stringify(notice)),
     producerSub: null,
     // The engine has no key, and a notice holds nothing that its dead letter encrypts.
-    sealing: SEALING.WAIVED,
-  });
+    isSealed: false,
+  };
+  const push = pushOfEnvelopes(context, [{ queue, txn, envelope }], derivedId(context, txn));
   planUnchargedPush(context, push, { ignoresPartitionLimit: true });
 }
 

@@ -23,7 +23,7 @@ import type { Id128 } from '@queen-ts/protocol';
 import type { State } from '../../state/state.ts';
 import { openError, splitStack } from '../ack/error-text.ts';
 import type { ErrorText } from '../ack/error-text.ts';
-import { DETAILS_MARK } from './file.ts';
+import { DETAILS_MARK, PRIORITY_BYTES, PRIORITY_MARK } from './file.ts';
 
 /** The cost of locating and checking a record, on top of its size. */
 const RECORD_COST_BYTES = 1024;
@@ -38,6 +38,7 @@ export interface DeadLetterRecord extends ErrorText {
   readonly isEncrypted: boolean;
   /** True when the client gave no transaction id: it is the message id. */
   readonly isMinted: boolean;
+  readonly priority: number;
   /** The delivery history from pop mode; undefined for a dead letter of an ordered group. */
   readonly deliveries: DeadLetterDeliveries | undefined;
 }
@@ -77,11 +78,11 @@ export function readDeadLetterError(state: State, row: number): string {
   return readTail(state, row).error;
 }
 
-/** Reads the error text and the pop mode details that follow it. */
+/** Reads the priority, the error text and the pop mode details. */
 function readTail(
   state: State,
   row: number,
-): Pick<DeadLetterRecord, keyof ErrorText | 'deliveries'> {
+): Pick<DeadLetterRecord, keyof ErrorText | 'priority' | 'deliveries'> {
   const { deadLetters, payload } = state;
   const recordStart = deadLetters.recordStart.get(row);
   const tail = payload.payload({
@@ -91,8 +92,11 @@ function readTail(
   });
   const mark = tail.indexOf(DETAILS_MARK);
   const { tenant } = state.queueOf(deadLetters.partitionRow.get(row))!;
-  const error = splitStack(openError(state, tenant, text(tail, 0, mark < 0 ? tail.length : mark)));
-  if (mark < 0) return { ...error, deliveries: undefined };
+  const [priority, start] = tail[0] === PRIORITY_MARK ? [tail[1]!, PRIORITY_BYTES] : [0, 0];
+  const error = splitStack(
+    openError(state, tenant, text(tail, start, mark < 0 ? tail.length : mark)),
+  );
+  if (mark < 0) return { ...error, priority, deliveries: undefined };
   const reader = new ByteReader(tail, mark + 1);
   const deliveries = {
     reason: reader.varint(),
@@ -101,7 +105,7 @@ function readTail(
     lastUs: reader.varint(),
     worker: reader.varint(),
   };
-  return { ...error, deliveries };
+  return { ...error, priority, deliveries };
 }
 
 /** A transaction id to look for among dead letters. */

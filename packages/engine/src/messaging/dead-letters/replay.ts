@@ -6,7 +6,6 @@ import { encodeUtf8, formatUuid, utf8Size } from '@queen-ts/base';
 import {
   DEFAULT_TENANT,
   EFFECT,
-  joinContent,
   nameBudgetError,
   NO_LANE,
   originalIdOf,
@@ -15,12 +14,18 @@ import {
   splitTenantKey,
   withOriginalId,
 } from '@queen-ts/protocol';
-import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
+import type {
+  PushCommand,
+  Refused,
+  ReplayDeadLetterCommand,
+  ReplayDeadLetterOutcome,
+} from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import type { Envelope } from '../envelope/envelope.ts';
+import { pushOfEnvelopes } from '../envelope/push.ts';
 import { planPush } from '../push/push.ts';
 import { encryptionRequired } from '../push/sealing.ts';
-import { singlePush } from '../push/single-push.ts';
 import { deadLetterRow } from './id.ts';
 import { reserveNewest } from './pass-reserved.ts';
 import { readDeadLetter } from './record.ts';
@@ -52,15 +57,16 @@ export function planReplayDeadLetter(
   // A sealed payload is bound to its origin, so the copy must be sealed again.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
   const headers = withOriginalId(record.headers, record.transactionId);
-  const copy = singlePush(context, {
-    queue,
+  const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
+  const envelope = {
     partition,
-    transactionId: `dlq:${formatUuid(command.id)}`,
-    content: joinContent({ headers, payload: command.payload ?? record.payload }),
-    messageId: command.messageId,
+    headers,
+    payload: command.payload ?? record.payload,
+    priority: context.jobs.priorityOf(letter, source, home) ?? record.priority,
     producerSub: null,
-    sealing: command.sealing ?? SEALING.NONE,
-  });
+    isSealed: record.isEncrypted,
+  };
+  const copy = pushOfCopy(context, command, queue, envelope);
   const isReturn = queue === source.name && partition === home;
   // Kafka consumers are other groups, so they do not get a reserved copy.
   const sent = isReserved
@@ -75,7 +81,6 @@ export function planReplayDeadLetter(
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
   const target = isReserved ? source : context.scope.queueNamed(queue)!;
-  const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
   if (isMoved) context.jobs.replayed(letter, target, partition);
   if (isMoved && isReserved) {
     const name = encodeUtf8(partition);
@@ -94,6 +99,21 @@ export function planReplayDeadLetter(
     originalTransactionId: record.transactionId,
     push,
   };
+}
+
+/** Unlike a held message, the copy must meet its queue's demand for encryption. */
+function pushOfCopy(
+  context: PlanContext,
+  { id, messageId, sealing = SEALING.NONE }: ReplayDeadLetterCommand,
+  queue: string,
+  envelope: Envelope,
+): PushCommand {
+  const push = pushOfEnvelopes(
+    context,
+    [{ queue, txn: `dlq:${formatUuid(id)}`, envelope }],
+    messageId,
+  );
+  return { ...push, sealings: Uint8Array.of(sealing) };
 }
 
 /** The receiving node has checked only the names in the request, and not those that the copy keeps. */

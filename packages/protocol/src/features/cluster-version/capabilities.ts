@@ -104,6 +104,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   groupHolds: 8,
   servedWith: 8,
   overtakenMessages: 8,
+  envelopes: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

@@ -2,6 +2,7 @@
 
 import type { Sealing } from '../../block/sealing.ts';
 import type { Id128 } from '../../commands/ids.ts';
+import type { SentMessage } from '../../commands/sent-message.ts';
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { bytesRecord, storedRecord } from '../../records/stored-record.ts';
@@ -10,27 +11,20 @@ import { JOB_STATES, isLargeResult } from './convention.ts';
 import type { JobReport, JobState } from './convention.ts';
 
 /** A job to submit. */
-export interface JobItem {
+export interface JobItem extends SentMessage {
   readonly id: string | undefined;
   readonly queue: string;
-  readonly partition: string;
   readonly group: string | undefined;
   readonly transactionId: string | undefined;
   readonly key: string | undefined;
   /** While an open job has its `key`, it runs after that one. */
   readonly followUp?: true;
   readonly delayUs: number;
-  /** From 0 to 9. Without it, a child has that of its parent. */
-  readonly priority?: number | undefined;
   readonly dependsOn: readonly string[];
   /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
   readonly missingDependency?: 'fail';
   readonly ttlSeconds: number;
   readonly keepSeconds: number;
-  /** In their stored form; empty without any. */
-  readonly headers: Uint8Array;
-  /** JSON, or its sealed form. */
-  readonly payload: Uint8Array;
   readonly sealing: Sealing;
 }
 

@@ -1,6 +1,9 @@
 // Schedules: the command that changes one, its traits, and the stored records.
 
+import { formatTimestampMs } from '@queen-ts/base';
+import { headersOf, withHeader } from '../../block/message-headers.ts';
 import type { Sealing } from '../../block/sealing.ts';
+import type { SentMessage } from '../../commands/sent-message.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
@@ -55,7 +58,10 @@ const OVERLAP = field.struct({
   skipped: field.uint,
 });
 
-/** Creates a schedule's row, or replaces it. */
+/** Creates a schedule's row, or replaces it. The engine encodes the row. */
+const SCHEDULE_SET = storedRecord('scheduleSet', { key: field.bytes, row: field.bytes });
+
+/** The same below cluster version 8. */
 const SCHEDULE_PUT = storedRecord(
   'schedulePut',
   {
@@ -95,6 +101,7 @@ const SCHEDULE_ROWS = storedRecord('scheduleRows', { rows: field.bytes });
 
 /** A schedule as it is stored. */
 export type ScheduleRow = Omit<RecordOf<typeof SCHEDULE_PUT>, 'kind' | 'key'> & {
+  readonly definition: SentMessage;
   readonly manualRuns?: number | undefined;
   /** The date of the last manual run. */
   readonly lastManualMs?: number | undefined;
@@ -161,6 +168,7 @@ const SCHEDULE_COMMAND: FeatureCommandTraits<ScheduleCommand, RecordOf<typeof SC
 export const SCHEDULES = {
   commands: [SCHEDULE_COMMAND],
   effects: [
+    SCHEDULE_SET,
     SCHEDULE_PUT,
     SCHEDULE_PROGRESS,
     SCHEDULE_OVERLAP,
@@ -170,6 +178,15 @@ export const SCHEDULES = {
     SCHEDULE_ROWS,
   ],
 } as const satisfies ProtocolFeature;
+
+/** It is not a reserved name, so that handlers can pass their headers on. */
+const DUE_HEADER = 'scheduled-for';
+
+/** The stored headers of a run that was due at `dueMs`. A schedule's own header of that name is kept. */
+export function withDueTime(own: Uint8Array, dueMs: number): Uint8Array {
+  if (DUE_HEADER in (headersOf(own) ?? {})) return own;
+  return withHeader(own, DUE_HEADER, formatTimestampMs(dueMs * 1000));
+}
 
 /** The transaction id of a schedule's message. `run` tells its messages apart, and has no `@`. */
 export function scheduleTxn(name: string, run: string): string {

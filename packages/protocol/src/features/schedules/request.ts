@@ -11,6 +11,7 @@ import { badRequest, bodyObject, optionalText, requiredText } from '../../input/
 import { readBoolean, readInteger } from '../../input/values.ts';
 import { shown } from '../../json/shown.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
+import { priorityOf } from '../pools/priority.ts';
 import { MISSED_POLICIES } from './feature.ts';
 import type { PutScheduleCommand, ScheduleDefinition, ScheduleTiming } from './feature.ts';
 
@@ -31,6 +32,7 @@ const FIELDS = new FieldNames([
   'partition',
   'payload',
   'headers',
+  'priority',
   'cron',
   'timezone',
   'everyMs',
@@ -66,6 +68,7 @@ export function parseSchedule(
     ...(readFlag(sent, 'job') && { submitsJob: true }),
     headers: readHeaders(sent, context.headerLimits),
     payload: readPayload(sent),
+    priority: priorityOf(sent),
     fingerprint: NO_BYTES,
     producerSub: context.producerSub?.toWellFormed(),
   };

@@ -3,6 +3,7 @@
 import { formatUuid, idPlus } from '@queen-ts/base';
 import type { Sealing } from '../../block/sealing.ts';
 import type { Id128 } from '../../commands/ids.ts';
+import type { SentMessage } from '../../commands/sent-message.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
@@ -15,19 +16,13 @@ export interface TimerAddress {
 }
 
 /** Creates a timer, or replaces the one with the same address. */
-export interface ScheduleOperation extends TimerAddress {
+export interface ScheduleOperation extends TimerAddress, SentMessage {
   readonly op: 'schedule';
-  readonly partition: string;
   /** >= 0. */
   readonly delayUs: number;
-  /** From 1 to 9. */
-  readonly priority?: number | undefined;
   /** The transaction id of the message; undefined for its message id. */
   readonly txn: string | undefined;
-  /** In their stored form; empty without any. */
-  readonly headers: Uint8Array;
-  /** JSON, or its sealed form, bound to the message that the timer will append. */
-  readonly payload: Uint8Array;
+  /** A sealed payload is bound to the message that the timer will append. */
   readonly sealing: Sealing;
 }
 

@@ -94,6 +94,7 @@ function rowOf(schedule: ScheduleView, calendar: Calendar): object {
     name: schedule.name,
     queue: definition.queue,
     partition: definition.partition,
+    priority: definition.priority,
     cron: definition.cron || null,
     timezone: definition.timezone || null,
     everyMs: definition.everyMs || null,

@@ -2,7 +2,15 @@
 
 import { MISSED_POLICIES, SCHEDULE_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
-import { Count, Headers, Microseconds, Milliseconds, Payload, SentHeaders } from '../fields.ts';
+import {
+  Count,
+  Headers,
+  Microseconds,
+  Milliseconds,
+  Payload,
+  SentHeaders,
+  SentPriority,
+} from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
 const Missed = z
@@ -27,6 +35,7 @@ export const ScheduleBody = z.object({
     .nullish()
     .describe('Default: the stored partition, or for a new schedule its own name.'),
   headers: SentHeaders,
+  priority: SentPriority,
   cron: z
     .string()
     .nullish()
@@ -65,6 +74,7 @@ const ScheduleRow = z
     name: z.string(),
     queue: z.string(),
     partition: z.string(),
+    priority: Count.optional().describe('Only when above 0.'),
     cron: z.string().nullable(),
     timezone: z.string().nullable(),
     everyMs: Count.nullable(),

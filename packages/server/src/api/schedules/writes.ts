@@ -12,7 +12,7 @@ import {
 import type { OutcomeFor, ScheduleCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
-import { bodyHandler, readState, submitCommand } from '../control.ts';
+import { bodyHandler, readState, requireCapability, submitCommand } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../request-options.ts';
 import { principalOf } from '../../http/request/principal.ts';
@@ -29,6 +29,7 @@ export function putScheduleHandler(edge: Edge): Handler {
     // A sealed payload is bound to its partition, so the leader cannot choose it.
     const stored = await readState(edge, (view) => readSchedule(view, name), 'leader');
     const definition = readDefinition(edge, exchange, body, stored?.definition.partition ?? name);
+    if (definition.priority) await requireCapability(edge, 'envelopes', "a schedule's priority");
     const outcome = await edge.encryption.submit(
       { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE },
       requestOptions(edge, { exchange, body, timeoutMs }),

@@ -6,7 +6,7 @@ import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
 import { readDeadLetter } from '../../../messaging/dead-letters/record.ts';
 import { planReplayDeadLetter } from '../../../messaging/dead-letters/replay.ts';
-import { derivedId } from '../../../messaging/push/single-push.ts';
+import { derivedId } from '../../../messaging/push/derived-id.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { COST_BYTES_PER_WORK, STEP_WORK } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';

@@ -6,7 +6,6 @@ import {
   isGranted,
   JOB_STATES,
   jobTransactionId,
-  splitContent,
   storedMessageAt,
 } from '@queen-ts/protocol';
 import type { Id128, SealedPayload } from '@queen-ts/protocol';
@@ -181,8 +180,10 @@ export function* readJob(
 function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefined {
   if (hasMessageRow(job)) {
     const { id, queue, partition, group } = job;
+    const { headers, payload } = heldMessage(state, job);
     return {
-      ...splitContent(heldMessage(state, job).content),
+      headers,
+      payload,
       id,
       queue,
       partition,

@@ -1,6 +1,6 @@
 // A submit with `followUp` whose key an open job has. Its payload must still run, after that job.
 
-import { jobTransactionId, joinContent, SEALING } from '@queen-ts/protocol';
+import { jobTransactionId, SEALING } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isHeldJob } from '../records/record.ts';
@@ -8,7 +8,7 @@ import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { storeJob } from '../records/write.ts';
-import { holdMessage } from './message.ts';
+import { envelopeOfJob, holdMessage } from './message.ts';
 import type { Submitter } from './names.ts';
 
 /** `merged` has got the item's message in place of its own. Or else the item becomes a job that runs `after` another. */
@@ -47,8 +47,7 @@ export function followUp(
       ? sealAgain(context.state, job, message, jobTransactionId(job.id, job.group))
       : item.payload;
   if (job === undefined || payload === undefined) return { after: holders[0] };
-  const content = joinContent({ headers: item.headers, payload });
-  holdMessage(context, job, { content, producerSub, priority: item.priority });
+  holdMessage(context, job, envelopeOfJob({ ...item, payload }, producerSub));
   const priority = item.priority ?? 0;
   const flags = (job.flags % 2 ** PRIORITY_SHIFT) | (priority << PRIORITY_SHIFT);
   if (flags === job.flags) return { merged: job };

@@ -1,16 +1,7 @@
 // The message of a job: its push, and its side row while the job is held.
 
+import { cloneBytes, decodeUtf8 } from '@queen-ts/base';
 import {
-  ByteReader,
-  ByteWriter,
-  decodeUtf8,
-  hash128,
-  putUtf8,
-  utf8Size,
-  cloneBytes,
-} from '@queen-ts/base';
-import {
-  ID_WORDS,
   jobIdIn,
   jobTransactionId,
   MINTED_TXN,
@@ -20,92 +11,45 @@ import {
   shown,
   ZERO_ID,
 } from '@queen-ts/protocol';
-import type { Id128, JobItem, PushCommand } from '@queen-ts/protocol';
+import type { JobItem, PushCommand } from '@queen-ts/protocol';
+import { decodeEnvelope, encodeEnvelope } from '../../../messaging/envelope/envelope.ts';
+import type { Envelope } from '../../../messaging/envelope/envelope.ts';
+import { pushOfEnvelopes } from '../../../messaging/envelope/push.ts';
+import type { Outgoing } from '../../../messaging/envelope/push.ts';
 import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
-import { derivedId } from '../../../messaging/push/single-push.ts';
+import { derivedId } from '../../../messaging/push/derived-id.ts';
+import {
+  decodeOldJobMessage,
+  encodeOldJobMessage,
+  hasEnvelopes,
+} from '../../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { chargeWork, partitionWork } from '../../../state/work.ts';
 import { loadData, storeData } from '../records/data.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
 import { isAhead, placeAt, rowNamed } from '../places.ts';
-import { JOB_FLAG, hasFlag, newJob } from '../records/record.ts';
+import { JOB_FLAG, hasFlag } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { JOB_ENDS } from '../sweep.ts';
 import { endJob, setSide, updateJob } from '../records/write.ts';
 
-/** What a held job keeps of its message. */
-export interface HeldMessage {
-  readonly producerSub: string | null;
-  readonly priority?: number | undefined;
-  readonly content: Uint8Array;
+const NO_BYTES = new Uint8Array(0);
+
+/** The message of a submitted item. */
+export function envelopeOfJob(item: JobItem, producerSub: string | null): Envelope {
+  return { ...item, producerSub, isSealed: item.sealing === SEALING.SEALED };
 }
 
-/** The push of some jobs' messages. The jobs of one queue are all sealed or all plain. */
-export function pushOfJobs(
-  { state, slab }: PlanContext,
-  messages: readonly (Pick<HeldMessage, 'content' | 'priority'> & { readonly job: Job })[],
-  idBase: Id128,
-  producerSub: string | null,
-): PushCommand {
-  const itemCount = messages.length;
-  const ids = messages.map(({ job }) => jobTransactionId(job.id, job.group));
-  const body = slab.bytes(messages.reduce((sum, it) => sum + it.content.length, 0));
-  const text = slab.bytes(
-    messages.reduce((sum, { job }, i) => sum + utf8Size(ids[i]!) + utf8Size(job.partition), 0),
-  );
-  const itemColumns = slab.words(itemCount * PUSH_ITEM.WIDTH);
-  const txnHashes = slab.words(itemCount * ID_WORDS);
-  const queues = new Map<string, Map<string, number[]>>();
-  const sealings: number[] = [];
-  let [textAt, bodyAt] = [0, 0];
-  messages.forEach(({ job, content }, i) => {
-    const end = putUtf8(text, textAt, ids[i]!);
-    hash128(state.identity!.hashKey, text, textAt, end, txnHashes, i * ID_WORDS);
-    body.set(content, bodyAt);
-    // The order of `PUSH_ITEM`.
-    itemColumns.set([textAt, end - textAt, bodyAt, content.length, i], i * PUSH_ITEM.WIDTH);
-    textAt = end;
-    bodyAt += content.length;
-    if (!queues.has(job.queue)) {
-      queues.set(job.queue, new Map());
-      sealings.push(hasFlag(job, JOB_FLAG.SEALED) ? SEALING.SEALED : SEALING.WAIVED);
-    }
-    const partitions = queues.get(job.queue)!;
-    if (partitions.get(job.partition)?.push(i) === undefined) partitions.set(job.partition, [i]);
-  });
-  const groups: number[] = [];
-  const order: number[] = [];
-  for (const [queue, partitions] of [...queues.values()].entries()) {
-    for (const [name, positions] of partitions) {
-      const end = putUtf8(text, textAt, name);
-      // The order of `PUSH_GROUP`.
-      groups.push(queue, textAt, end - textAt, order.length, positions.length);
-      order.push(...positions);
-      textAt = end;
-    }
-  }
-  return {
-    kind: 'push',
-    itemCount,
-    queues: [...queues.keys()],
-    body,
-    text,
-    itemColumns,
-    txnHashes,
-    groupColumns: new Uint32Array(groups),
-    order: new Uint32Array(order),
-    idBase,
-    producerSub,
-    sealings: new Uint8Array(sealings),
-    ...(messages.some((it) => it.priority) && {
-      priorities: Uint8Array.from(messages, (it) => it.priority ?? 0),
-    }),
-    madeBy: 'engine',
-  };
+/** A job's message on its way. */
+export function outgoingJob(
+  { id, queue, group }: Pick<Job, 'id' | 'queue' | 'group'>,
+  envelope: Envelope,
+): Outgoing {
+  return { queue, txn: jobTransactionId(id, group), envelope };
 }
 
 /** The refusal of an id whose record is gone. It may be a late repeat of a submit, so its job must not run again. */
@@ -120,8 +64,8 @@ export function refuseRememberedId(
   item: JobItem,
   id: string,
 ): ItemError | undefined {
-  const job = newJob({ serial: 0, tenant: context.scope.tenant, id, submittedUs: 0 }, item);
-  const push = pushOfJobs(context, [{ job, content: new Uint8Array(0) }], ZERO_ID, null);
+  const empty = envelopeOfJob({ ...item, headers: NO_BYTES, payload: NO_BYTES }, null);
+  const push = pushOfEnvelopes(context, [outgoingJob({ ...item, id }, empty)], ZERO_ID);
   return checkPush(context, push)?.reason === 'duplicate' ? idRemembered(id) : undefined;
 }
 
@@ -153,40 +97,26 @@ export function entryOfJob({ state, scope }: PlanContext, job: Job, offset: numb
   return { ...entry, state: end, error: plainError(cause) };
 }
 
-export function holdMessage(
-  context: PlanContext,
-  job: Job,
-  { content, producerSub, priority }: HeldMessage,
-): void {
-  const writer = new ByteWriter({ capacity: content.length + 16 });
-  writer.string(JSON.stringify((priority ?? 0) > 0 ? [producerSub, priority] : producerSub));
-  writer.raw(content);
-  setSide(
-    context,
-    sideKey(job.tenant, SIDE.MESSAGE, job.serial),
-    storeData(context, job.serial, writer.written()),
-  );
+/** Keeps a job's message in its side row. */
+export function holdMessage(context: PlanContext, job: Job, envelope: Envelope): void {
+  const bytes = (hasEnvelopes(context.state) ? encodeEnvelope : encodeOldJobMessage)(envelope);
+  const key = sideKey(job.tenant, SIDE.MESSAGE, job.serial);
+  setSide(context, key, storeData(context, job.serial, bytes));
 }
 
 /** A copy of the message of a held job. */
-export function heldMessage(state: State, job: Job): HeldMessage {
+export function heldMessage(state: State, job: Job): Envelope {
   const row = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.MESSAGE, job.serial))!;
-  const value = loadData(state, row.value);
-  const reader = new ByteReader(value, 0, value.length);
-  const head = JSON.parse(reader.string()) as string | null | [string | null, number];
-  const [producerSub, priority] = Array.isArray(head) ? head : [head];
-  return {
-    producerSub,
-    priority,
-    content: cloneBytes(reader.raw(reader.remaining)),
-  };
+  const bytes = cloneBytes(loadData(state, row.value));
+  const ofJob = { partition: job.partition, isSealed: hasFlag(job, JOB_FLAG.SEALED) };
+  return decodeOldJobMessage(bytes, ofJob) ?? decodeEnvelope(bytes);
 }
 
 /** Appends the message of a held job. Returns false if there is no room for it now. */
 export function releaseJob(context: PlanContext, job: Job): boolean {
   const { state } = context;
-  const { content, producerSub, priority } = heldMessage(state, job);
-  state.openBlocks.charge(content.length);
+  const envelope = heldMessage(state, job);
+  state.openBlocks.charge(envelope.headers.length + envelope.payload.length);
   return context.within({ access: { tenant: job.tenant } }, () => {
     const queue = context.scope.queueNamed(job.queue);
     if (queue?.number !== job.places[0]!.queue) {
@@ -194,12 +124,7 @@ export function releaseJob(context: PlanContext, job: Job): boolean {
       return true;
     }
     chargeWork(state, partitionWork(queue));
-    const push = pushOfJobs(
-      context,
-      [{ job, content, priority }],
-      derivedId(context, job.id),
-      producerSub,
-    );
+    const push = pushOfEnvelopes(context, [outgoingJob(job, envelope)], derivedId(context, job.id));
     const { statuses, offsets, errors } = planUnchargedPush(context, push);
     if (errors !== undefined) return false;
     if (statuses[0] === PUSH_STATUS.QUEUED)

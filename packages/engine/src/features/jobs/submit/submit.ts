@@ -2,15 +2,16 @@
 // jobs since its admission.
 
 import { assert, idPlus } from '@queen-ts/base';
-import { PUSH_STATUS, SEALING, joinContent } from '@queen-ts/protocol';
+import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol';
+import { pushOfEnvelopes } from '../../../messaging/envelope/push.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { withDependencies } from '../dependencies/links.ts';
 import { numbersKey } from '../records/keys.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
-import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
+import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } from './message.ts';
 import { JOB_FLAG, PRIORITY_SHIFT, isOpenState, newJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -121,12 +122,7 @@ export class Submission {
       );
     context.quotas.chargeMessages(context, 1);
     if (job.blockers + item.delayUs > 0 || job.state === 'failed') {
-      const { producerSub } = this.#command;
-      holdMessage(context, job, {
-        content: joinContent(item),
-        producerSub,
-        priority: item.priority,
-      });
+      holdMessage(context, job, envelopeOfJob(item, this.#command.producerSub));
       const places = [{ queue: queue.number, partition: 0, offset: job.serial }];
       this.#store(item, job, { places, dueUs: item.delayUs && state.nowUs + item.delayUs });
     } else {
@@ -142,12 +138,10 @@ export class Submission {
     this.#ready = [];
     this.#names.clear();
     const { idBase, producerSub } = this.#command;
-    const messages = ready.map(({ job, item }) => ({
-      job,
-      content: joinContent(item),
-      priority: item.priority,
-    }));
-    const push = pushOfJobs(context, messages, idPlus(idBase, ready[0]!.position), producerSub);
+    const messages = ready.map(({ job, item }) =>
+      outgoingJob(job, envelopeOfJob(item, producerSub)),
+    );
+    const push = pushOfEnvelopes(context, messages, idPlus(idBase, ready[0]!.position));
     const { statuses, offsets, errors } = planUnchargedPush(context, push, {
       ignoresPartitionLimit: true,
     });
