@@ -299,19 +299,19 @@ describe('at the limit of partitions', () => {
     allow(20_000);
     pass(3);
     expect(stored(NOISY)).toBe(19_999);
-    const parked = timers.parked.next(NOISY.tenant)!;
-    expect(timers.nextWaiting(parked).row.attempts).toBeLessThan(10);
+    const [left] = timers.table.rows();
+    expect(timers.get(left.key)!.attempts).toBeLessThan(10);
   });
 
   test('a new leader knows the rest of very many timers, which fire without a pause @slow', () => {
     const { driver, engine, allow, pass, step, stored, timers } = startWaiting(20_000);
     allow(30_000);
-    while (timers.waitingCount > 16_000) {
+    while (timers.waiting.count > 16_000) {
       driver.nowUs = Math.max(driver.nowUs, engine.nextDeadlineUs());
       step();
     }
-    expect(restoredFrom(driver).state.feature(Timers).parked.next(NOISY.tenant)!.count).toBe(
-      timers.waitingCount,
+    expect(restoredFrom(driver).state.feature(Timers).waiting.tried.count).toBe(
+      timers.waiting.count,
     );
     pass(5);
     expect(stored(NOISY)).toBe(20_000);

@@ -300,7 +300,7 @@ test.each([1, 2, 3, 4, 5, 6])('timers that wait for room keep their order, seed 
   }
   after(60);
   expect([received('a'), received('b')]).toEqual([sent.a, sent.b]);
-  expect(state.feature(Timers).waitingCount).toBe(0);
+  expect(state.feature(Timers).waiting.count).toBe(0);
 });
 
 test('notices add one partition for each that fails, however often their queue is changed', () => {

@@ -1,17 +1,11 @@
 // The leader's background work on jobs: delays, dependents, sweeps and expiry.
 
-import {
-  byQueue,
-  byTenant,
-  dueRowOf,
-  dueRows,
-  dueTenantsOf,
-} from '../../state/background/due-rows.ts';
-import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
+import { byQueue, byTenant, dueRows } from '../../state/background/due-rows.ts';
+import { retryLines } from '../../state/background/waiting-lines.ts';
+import type { Waiter } from '../../state/background/waiting-lines.ts';
+import type { BackgroundWork } from '../../state/background/work.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
-import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { KvState } from '../kv/state.ts';
 import { adoptNext, hasUnadopted } from '../../migrations/job-adoption/index.ts';
@@ -58,9 +52,6 @@ const RECHECK_US = 60_000_000;
 /** The same for a child that is not kept. Its room may be in the reserve, where the next steps wait for it. */
 const BRIEF_RECHECK_US = 1_000_000;
 
-/** The cost of one search for a blocked job that can go on, which covers 256 partitions. */
-const BLOCKED_COST_BYTES = 256 * WORK.ROW * COST_BYTES_PER_WORK;
-
 /** The side rows whose first number is a queue or a group. */
 const OF_QUEUE = new Set(
   [SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS, SIDE.RESUME].map((it) => it.charCodeAt(0)),
@@ -89,15 +80,12 @@ export const JOB_UPKEEP: readonly BackgroundWork[] = [
       tellWaiter(context, tenant, { ...row, key, value });
     },
   }),
-  {
+  retryLines({
     job: JOB,
-    nextUs: (state) =>
-      state.maintenance.pushPaused
-        ? Infinity
-        : state.feature(Jobs).turns.tried.table.nextDeadlineUs,
-    dueTenants: (state) => dueTenantsOf(state.feature(Jobs).turns.tried.table, () => state.nowUs),
-    planItem: retryBlocked,
-  },
+    lines: (state) => state.feature(Jobs).turns.blocked,
+    isHeld: (state) => state.maintenance.pushPaused,
+    release: (context, waiter) => tryRelease(context, jobOf(context.state, waiter)),
+  }),
   dueRows({
     job: JOB,
     table: (state) => state.feature(Jobs).turns.due.table,
@@ -172,14 +160,16 @@ function setsAside(context: PlanContext, job: Job): boolean {
 /** Releases a due job, or first an earlier one of its partition. A job that must wait is written only once. */
 function releaseInOrder(context: PlanContext, job: Job): void {
   const { state } = context;
-  const jobs = state.feature(Jobs);
-  const { turns } = jobs;
+  const { turns } = state.feature(Jobs);
   if (!mayStore(context)) return park(context, job);
-  const { table } = turns.blocked;
-  const [blocked] = table.count === 0 ? [] : firstKeys(table, turns.blockedPrefix(job), 1);
-  if (tryRelease(context, blocked === undefined ? job : jobs.get(lastNumber(blocked))!)) return;
+  const first = turns.blocked.count > 0 && turns.blocked.firstWith(turns.waiterOf(job));
+  if (tryRelease(context, first ? jobOf(state, first) : job)) return;
   park(context, job);
   turns.block(job);
+}
+
+function jobOf(state: State, { place }: Waiter): Job {
+  return state.feature(Jobs).get(lastNumber(place))!;
 }
 
 function mayStore({ isDiskFull, state }: PlanContext): boolean {
@@ -201,30 +191,6 @@ function tryRelease(context: PlanContext, job: Job): boolean {
     queue?.isDeleted === false &&
     rowNamed(state, queue, job.partition) === 0;
   return !lacksPartition && releaseJob(context, job);
-}
-
-/** Tries the first blocked job of the partition that has waited longest for an attempt. After a failure, the next queue has its turn. */
-function retryBlocked(context: PlanContext, task: Task): Progress {
-  const { state } = context;
-  const jobs = state.feature(Jobs);
-  const { blocked, tried } = jobs.turns;
-  if (!mayStore(context)) return 'blocked';
-  const costEnd = state.openBlocks.costBytes + BLOCKED_COST_BYTES;
-  const turn = { ...task };
-  for (let hasFailed = false; state.openBlocks.costBytes < costEnd; hasFailed = true) {
-    turn.isNewTurn ||= hasFailed;
-    // This leaves out the partitions that the cycle has tried.
-    const key = dueRowOf(tried.table, state.nowUs - 1, turn, byQueue)?.key.slice();
-    if (key === undefined) return hasFailed ? 'blocked' : 'idle';
-    task.keys = turn.keys;
-    chargeWork(state, WORK.ROW);
-    const [first] = firstKeys(blocked.table, key, 1);
-    const job = first && jobs.get(lastNumber(first))!;
-    if (job === undefined) tried.table.delete(key);
-    if (job === undefined || tryRelease(context, job)) return 'planned';
-    jobs.turns.noteAttempt(job);
-  }
-  return 'blocked';
 }
 
 /** A result stays while a dependent may run, and a cancellation while a group has yet to pass its message. */

@@ -4,16 +4,19 @@
 import { PUSH_STATUS } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
 import { dueRows } from '../../state/background/due-rows.ts';
-import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
+import { retryLines } from '../../state/background/waiting-lines.ts';
+import type { Waiter } from '../../state/background/waiting-lines.ts';
+import type { BackgroundWork } from '../../state/background/work.ts';
 import { pushOfEnvelopes } from '../../messaging/envelope/push.ts';
 import { planUnchargedPush } from '../../messaging/push/push.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
+import { chargeWork, WORK } from '../../state/work.ts';
+import { compareBytes } from '../../tables/ordered-table.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { addressOf } from './key.ts';
-import { sortKeyOf } from './order.ts';
-import { PARKED_US } from './parked.ts';
+import { keyOfWaiter, PARKED_US, sortKeyOf, waiterOf } from './order.ts';
 import { readHead, readRecord } from './record.ts';
 import type { TimerHead, TimerRecord } from './record.ts';
 import { dropsForPurge } from './remove-delayed.ts';
@@ -28,9 +31,6 @@ const BACKOFF_US_MAX = 60_000_000;
 
 /** When more timers of a queue than this wait for room, they are parked instead of retried. */
 const RETRIED_COUNT_MAX = 16;
-
-/** After so many of a tenant's parked timers have failed in a row, the scheduler pauses them. */
-const FAILED_PROBES_MAX = 16;
 
 /** The errors that stop every timer of a partition. Any other concerns one timer, which must not hold up the rest. */
 const NO_ROOM = new Set([
@@ -62,40 +62,29 @@ export const TIMER_FIRING: readonly BackgroundWork[] = [
       return 'planned';
     },
   }),
-  {
+  retryLines({
     job: JOB,
     itemsMax: FIRE_COUNT_MAX,
-    nextUs: (state) =>
-      state.feature(Timers).parked.byTenant.size > 0 && !isHeld(state) ? 0 : Infinity,
-    dueTenants: (state) => state.feature(Timers).parked.byTenant.keys(),
-    planItem: probeParked,
-  },
+    lines: (state) => state.feature(Timers).waiting,
+    isHeld,
+    release: fireWaiter,
+  }),
 ];
 
-/** Tries the first timer of a tenant's next partition that is waited for. Without room, it writes nothing. */
-function probeParked(context: PlanContext, task: Task): Progress {
+function fireWaiter(context: PlanContext, waiter: Waiter): boolean {
   const { state } = context;
-  const timers = state.feature(Timers);
-  if (!mayFire(context)) return 'blocked';
-  const queue = timers.parked.next(task.tenant);
-  if (queue === undefined) return 'idle';
-  if (task.isNewTurn) timers.failedProbes = 0;
-  const { row, stay } = timers.nextWaiting(queue);
+  const row = state.feature(Timers).get(keyOfWaiter(waiter))!;
   const error = fire(context, row);
-  if (error !== undefined && NO_ROOM.has(error)) {
-    timers.failedProbes += 1;
-    return timers.failedProbes < FAILED_PROBES_MAX ? 'planned' : 'blocked';
-  }
-  if (error !== undefined) context.emit(postponed(state, row, error, undefined));
-  timers.failedProbes = 0;
-  stay();
-  return 'planned';
+  if (error === undefined) return true;
+  chargeWork(state, WORK.LOG_READ);
+  if (!NO_ROOM.has(error)) context.emit(postponed(state, row, error, undefined));
+  return !NO_ROOM.has(error);
 }
 
 /** Tries a due timer, or first an earlier one that waits for the same partition. */
 function fireInOrder(context: PlanContext, due: TimerRow): void {
   const { state } = context;
-  const hasWaiting = state.feature(Timers).waitingCount > 0;
+  const hasWaiting = state.feature(Timers).waiting.count > 0;
   const head = hasWaiting && isAdmitted(context, due) ? readHead(state, due) : undefined;
   const row = (head && waitingBefore(state, due.key, head)) ?? due;
   const error = fire(context, row);
@@ -130,8 +119,11 @@ export function waitingBefore(
   head: TimerHead,
 ): TimerRow | undefined {
   const timers = state.feature(Timers);
-  return timers.waitingCount > 0
-    ? timers.waitingBefore(sortKeyOf(state, key, head), key)
+  if (timers.waiting.count === 0) return undefined;
+  const own = waiterOf(sortKeyOf(state, key, head), key);
+  const first = timers.waiting.firstWith(own);
+  return first && compareBytes(first.place, own.place) < 0
+    ? timers.get(keyOfWaiter(first))
     : undefined;
 }
 

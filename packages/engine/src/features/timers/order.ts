@@ -1,12 +1,16 @@
 // Keeps the order of the timers that wait for one partition. A retry changes a row's due time, and its partition is
 // only on disk, so the row also stores a sort key: a hash of the partition, then the requested time, in hexadecimal.
 
-import { encodeUtf8, hash128, HASH_WORDS } from '@queen-ts/base';
+import { decodeUtf8, encodeUtf8, hash128, HASH_WORDS } from '@queen-ts/base';
+import type { Waiter } from '../../state/background/waiting-lines.ts';
 import type { State } from '../../state/state.ts';
-import { addressOf } from './key.ts';
+import { addressOf, delayedKey } from './key.ts';
+
+/** The due time of a parked timer, which never comes: only its line tries it. */
+export const PARKED_US = 2 ** 52;
 
 /** The length of the part of a sort key that stands for the partition. */
-const PARTITION_DIGITS = 16;
+export const PARTITION_DIGITS = 16;
 
 const TIME_DIGITS = 14;
 
@@ -33,27 +37,15 @@ export function splitError(lastError: string): { code: string; sortKey: string |
   return { code, sortKey };
 }
 
-/** Orders timers by queue, partition, requested time and key. */
-export function waitingKey(sortKey: string, key: Uint8Array): Uint8Array {
-  const at = key.lastIndexOf(0) + 1;
-  const bytes = new Uint8Array(sortKey.length + key.length);
-  bytes.set(key.subarray(0, at));
-  bytes.set(encodeUtf8(sortKey), at);
-  bytes.set(key.subarray(at), at + sortKey.length);
-  return bytes;
+/** The timer whose row has `key`, as its line has it. */
+export function waiterOf(sortKey: string, key: Uint8Array): Waiter {
+  const { tenant, queue, timerKey } = addressOf(key);
+  return { tenant, queue, place: encodeUtf8(sortKey + timerKey) };
 }
 
-/** The key that was passed to {@link waitingKey}. */
-export function keyOfWaiting(bytes: Uint8Array): Uint8Array {
-  const at = bytes.lastIndexOf(0) + 1;
-  const key = bytes.slice(0, -SORT_KEY_DIGITS);
-  key.set(bytes.subarray(at + SORT_KEY_DIGITS), at);
-  return key;
-}
-
-/** The start that a {@link waitingKey} shares with the others of its partition. */
-export function partitionOfWaiting(bytes: Uint8Array): Uint8Array {
-  return bytes.subarray(0, bytes.lastIndexOf(0) + 1 + PARTITION_DIGITS);
+/** The key that was passed to {@link waiterOf}. */
+export function keyOfWaiter({ tenant, queue, place }: Waiter): Uint8Array {
+  return delayedKey(tenant, queue, decodeUtf8(place, SORT_KEY_DIGITS, place.length)!);
 }
 
 function hex(value: number, digits: number): string {

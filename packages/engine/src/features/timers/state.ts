@@ -6,17 +6,16 @@
 
 import { ByteReader, ByteWriter, cloneBytes, decodeUtf8 } from '@queen-ts/base';
 import type { EffectOf } from '@queen-ts/protocol';
+import { WaitingLines } from '../../state/background/waiting-lines.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
-import { compareBytes, OrderedTable } from '../../tables/ordered-table.ts';
+import { OrderedTable } from '../../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
-import { prefixRange, tableKey } from '../../tables/table-keys.ts';
+import { tableKey } from '../../tables/table-keys.ts';
 import { addressOf, delayedKey } from './key.ts';
-import { keyOfWaiting, partitionOfWaiting, splitError, waitingKey } from './order.ts';
-import { PARKED_US, ParkedQueues } from './parked.ts';
-import type { ParkedQueue } from './parked.ts';
+import { PARKED_US, PARTITION_DIGITS, splitError, waiterOf } from './order.ts';
 
 /** A row, decoded. It shares no memory with the table. */
 export type TimerRow = Omit<EffectOf<'timerPut'>, 'kind'>;
@@ -64,13 +63,10 @@ export interface FireCounts {
 export class Timers {
   readonly table: OrderedTable;
   readonly fires: FireCounts = { appended: 0, duplicate: 0, failed: 0 };
-  readonly parked = new ParkedQueues();
-  /** The attempts at parked timers that have failed in a row in the current turn. Not replicated. */
-  failedProbes = 0;
+  /** Derived from the rows: the timers that wait for their partition. */
+  readonly waiting: WaitingLines;
   /** Derived from the rows: the timer key of a delayed push, by tenant, queue and deduplication key. */
   readonly #index: OrderedTable;
-  /** Derived from the rows: the {@link waitingKey} of each timer that waits for its partition. */
-  readonly #waiting: OrderedTable;
   /** Usage by tenant, derived from the rows. Tenants and queues without timers have no entry. */
   readonly #usage = new Map<string, TenantUsage>();
   #queueCount = 0;
@@ -80,7 +76,7 @@ export class Timers {
 
   constructor(state: State) {
     this.table = new OrderedTable(state.feature(StateBudget));
-    this.#waiting = new OrderedTable(state.feature(StateBudget));
+    this.waiting = new WaitingLines(PARTITION_DIGITS, state.feature(StateBudget));
     this.#index = new OrderedTable(state.feature(StateBudget));
   }
 
@@ -92,33 +88,6 @@ export class Timers {
   /** Distinct queue names that have timers, over all tenants. */
   get queueCount(): number {
     return this.#queueCount;
-  }
-
-  /** How many timers wait for their partition. */
-  get waitingCount(): number {
-    return this.#waiting.count;
-  }
-
-  /** The first waiting timer of each partition of a queue in turn. If it fires, call `stay` to get the next of that partition. */
-  nextWaiting(queue: ParkedQueue): { readonly row: TimerRow; readonly stay: () => void } {
-    const { prefix, from } = queue;
-    const next = this.#waiting.ceiling(from)?.key;
-    const isOwn =
-      next !== undefined &&
-      next.length > prefix.length &&
-      equalBytes(next, 0, prefix, 0, prefix.length);
-    const key = isOwn ? next : this.#waiting.ceiling(prefix)!.key;
-    const partition = prefixRange(partitionOfWaiting(key));
-    queue.from = partition.toExclusive;
-    return { row: this.get(keyOfWaiting(key))!, stay: () => void (queue.from = partition.from) };
-  }
-
-  /** The first timer that waits for the same partition, if it comes before the given one. */
-  waitingBefore(sortKey: string, key: Uint8Array): TimerRow | undefined {
-    const own = waitingKey(sortKey, key);
-    const [first] = this.#waiting.rows({ prefix: partitionOfWaiting(own) });
-    if (first === undefined || compareBytes(first.key, own) >= 0) return undefined;
-    return this.get(keyOfWaiting(first.key));
   }
 
   /** The returned row shares the `key` array with the caller. */
@@ -187,10 +156,13 @@ export class Timers {
     });
   }
 
-  #setIndexed({ key, dedupKey, lastError }: TimerRow, isIndexed: boolean): void {
+  #setIndexed({ key, dueUs, dedupKey, lastError }: TimerRow, isIndexed: boolean): void {
     const sortKey = lastError && splitError(lastError).sortKey;
-    if (sortKey && isIndexed) this.#waiting.set(waitingKey(sortKey, key), new Uint8Array(0));
-    else if (sortKey) this.#waiting.delete(waitingKey(sortKey, key));
+    if (sortKey) {
+      const waiter = waiterOf(sortKey, key);
+      this.waiting[isIndexed ? 'add' : 'remove'](waiter);
+      if (isIndexed && dueUs === PARKED_US) this.waiting.retry(waiter, 1);
+    }
     if (dedupKey === undefined) return;
     const { tenant, queue } = this.ownerOf(key);
     const indexKey = tableKey(tenant, queue, dedupKey);
@@ -198,7 +170,7 @@ export class Timers {
     else this.#index.delete(indexKey);
   }
 
-  #count({ key, dueUs, headSize, payloadSize, dedupKey, lastError }: TimerRow, sign: 1 | -1): void {
+  #count({ key, headSize, payloadSize, dedupKey, lastError }: TimerRow, sign: 1 | -1): void {
     const { tenant, queue } = this.ownerOf(key);
     const ofTenant: TenantUsage = this.#usage.get(tenant) ?? {
       count: 0,
@@ -222,7 +194,6 @@ export class Timers {
       ofQueue.waiting = (ofQueue.waiting ?? 0) + sign;
       if (ofQueue.waiting === 0) delete ofQueue.waiting;
     }
-    if (dueUs === PARKED_US) this.parked.count({ tenant, queue }, key, sign);
     ofQueue.count += sign;
     ofQueue.bytes += bytes;
     if (dedupKey !== undefined) {

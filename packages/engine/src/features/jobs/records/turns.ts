@@ -1,20 +1,20 @@
 // The jobs that someone waits for the leader to act on, by tenant and queue. All of it is derived.
 
 import { TurnIndex } from '../../../state/background/turn-index.ts';
+import { WaitingLines } from '../../../state/background/waiting-lines.ts';
+import type { Waiter } from '../../../state/background/waiting-lines.ts';
 import type { State } from '../../../state/state.ts';
 import { OrderedTable } from '../../../tables/ordered-table.ts';
 import { prefixRange, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
-import { hashOfNames, lastNumber, numbersKey } from './keys.ts';
+import { hashOfNames, lastNumber, numbersKey, WIDE } from './keys.ts';
 import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isSuspended } from './record.ts';
 import type { Job } from './record.ts';
 
 export class JobTurns {
   /** By serial: the held jobs that will become due, the jobs that await their result, and the parents that go on. */
   readonly due = new TurnIndex();
-  /** By (hash of the partition's name, due time, serial): the `PARKED` jobs that this leader has found no room for. */
-  readonly blocked = new TurnIndex();
-  /** By that hash: when a partition in {@link blocked} was last tried. The leader removes a row whose jobs are gone. */
-  readonly tried = new TurnIndex();
+  /** The `PARKED` jobs that this leader has found no room for. */
+  readonly blocked = new WaitingLines(WIDE);
   /** By serial: the `ENDED` rows, under the queue of the job that has ended. */
   readonly ended = new TurnIndex();
   /** By serial: the owner in {@link ended}, which outlasts the job's record. */
@@ -29,7 +29,7 @@ export class JobTurns {
   update(old: Job | undefined, job: Job | undefined, deadlineUs = Infinity): void {
     if (old !== undefined && isUrgent(old)) {
       this.due.set(old, numbersKey(old.serial), Infinity);
-      if (isParked(old)) this.blocked.set(old, this.#blockedKey(old), Infinity);
+      if (isParked(old)) this.blocked.remove(this.waiterOf(old));
     }
     if (job !== undefined && isUrgent(job))
       this.due.set(job, numbersKey(job.serial), isParked(job) ? dueUsOf(job) : deadlineUs);
@@ -44,18 +44,16 @@ export class JobTurns {
   /** Moves a `PARKED` job from {@link due} to {@link blocked}. */
   block(job: Job): void {
     this.due.set(job, numbersKey(job.serial), Infinity);
-    this.blocked.set(job, this.#blockedKey(job), 1);
-    this.noteAttempt(job);
+    const waiter = this.waiterOf(job);
+    this.blocked.add(waiter);
+    this.blocked.retry(waiter, this.#state.nowUs);
   }
 
-  /** Puts the partition of a blocked job behind the others of its queue. */
-  noteAttempt(job: Job): void {
-    this.tried.set(job, numbersKey(this.#entityOf(job)), this.#state.nowUs);
-  }
-
-  /** The prefix of the rows in {@link blocked} that wait for a job's partition. */
-  blockedPrefix(job: Job): Uint8Array {
-    return tableKey(job.tenant, job.queue, numbersKey(this.#entityOf(job)));
+  /** A job as {@link blocked} has it. Its place ends with its serial. */
+  waiterOf(job: Job): Waiter {
+    const { tenant, queue, partition, serial } = job;
+    const [line] = hashOfNames(this.#state, tenant, partition);
+    return { tenant, queue, place: numbersKey(line, dueUsOf(job), serial) };
   }
 
   /** Follows the addition of an `ENDED` row. */
@@ -70,14 +68,6 @@ export class JobTurns {
     const queue = splitTableKey(this.#endedOwners.get(key)!.value, 1)[1]!;
     this.ended.set({ tenant, queue }, key, Infinity);
     this.#endedOwners.delete(key);
-  }
-
-  #blockedKey(job: Job): Uint8Array {
-    return numbersKey(this.#entityOf(job), dueUsOf(job), job.serial);
-  }
-
-  #entityOf({ tenant, partition }: Job): number {
-    return hashOfNames(this.#state, tenant, partition)[0];
   }
 }
 
