@@ -4831,7 +4831,7 @@ type JobSubmission = {
   readonly queue: string;
   /** Any JSON value, byte for byte as pushed. */
   readonly payload: unknown;
-  /** Absent, null and "" mean `Default`. */
+  /** Absent, null and "" mean `Default`, or with a priority `Default.priority-N`. */
   readonly partition?: string | null | undefined;
   /** The group that runs it. Default: the first that finishes it. */
   readonly group?: string | null | undefined;
@@ -4873,7 +4873,7 @@ type TimerOperation =
       readonly delayMs: number;
       /** The JSON of the message, in base64. */
       readonly payload: string;
-      /** Absent, null and "" mean `Default`. */
+      /** Absent, null and "" mean `Default`, or with a priority `Default.priority-N`. */
       readonly partition?: string | null | undefined;
       /** The transaction id of the message. Default: its id. */
       readonly txn?: string | null | undefined;

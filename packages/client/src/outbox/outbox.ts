@@ -217,7 +217,7 @@ export class Outbox {
     { queue, priority: given, ...envelope }: OutboxRow<OutboxSendOptions>,
     job?: object,
   ): NewRow {
-    const item = readItem(envelope, { queue, partition: undefined });
+    const item = readItem({ ...envelope, priority: given }, { queue, partition: undefined });
     const {
       partition,
       transactionId,

@@ -8,7 +8,7 @@ import { payloadParser, stringifyExact } from '../input/exact-json.ts';
 import { readHeaders } from '../input/headers.ts';
 import type { MessageHeaders } from '../input/headers.ts';
 import { otherKeys, wouldIgnore } from '../input/ignored-input.ts';
-import { readPriority } from '../input/priority.ts';
+import { defaultPartition, readPriority } from '../input/priority.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { SchemaResult, StandardSchema } from '../input/schema.ts';
 import { mintId } from '../platform/ids.ts';
@@ -130,7 +130,7 @@ class ReadItem implements Item {
     this.queue = destination.queue;
     this.partition =
       partition === undefined
-        ? (destination.partition ?? 'Default')
+        ? (destination.partition ?? (isEnvelope ? defaultPartition(fields) : 'Default'))
         : identifier('partition', partition);
     this.payload = isEnvelope ? fields['data' in fields ? 'data' : 'payload'] : fields;
     this.transactionId = id === '' ? mintId() : identifier('transactionId', id);

@@ -19,7 +19,7 @@ export interface PushEnvelope {
   readonly expectedOffset?: number | undefined;
   /**
    * From 0 (the default) to 9. Until a group has passed the message, its partition goes before those with a lower
-   * priority. The order within the partition stays. It takes effect from cluster version 7.
+   * priority. The order within the partition stays. Without `partition`, each priority has one: `Default.priority-5`.
    */
   readonly priority?: number | undefined;
 }

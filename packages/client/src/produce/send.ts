@@ -50,8 +50,9 @@ export function readSend(data: unknown, options: SendOptions, destination: Desti
   const delay = readDelay(
     duration === undefined ? options : { ...options, delayMs: durationMs('delay', duration) },
   );
-  const item = readItem({ data, partition, transactionId, headers }, destination);
-  return withPriority(withPlacement(item, delay, options), options.priority);
+  const { priority, expectedOffset } = options;
+  const envelope = { data, partition, transactionId, headers, priority, expectedOffset };
+  return withPriority(withPlacement(readItem(envelope, destination), delay, options), priority);
 }
 
 /** Gives a transaction's timer a delayed message, whose payload is `text`, under a new key. */

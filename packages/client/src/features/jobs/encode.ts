@@ -61,6 +61,7 @@ export function encodeJob(
     data: null,
     partition: options.partition,
     headers: options.headers,
+    priority: options.priority,
     transactionId,
   };
   const item = withTraceContext(readItem(envelope, destination), traceContext);

@@ -18,9 +18,9 @@ import type { JsonSource } from '../../input/sent-object.ts';
 import { readBoolean, readInteger, readName, readNumber } from '../../input/values.ts';
 import type { Findings } from '../../input/warning.ts';
 import { decodeText } from '../../json/bounds.ts';
-import { DEFAULT_PARTITION } from '../../limits.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { KV_LIMITS } from '../kv/feature.ts';
+import { defaultPartition } from '../pools/feature.ts';
 import { priorityOf } from '../pools/priority.ts';
 import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';
@@ -155,7 +155,8 @@ function readItems(array: JsonSource, context: TimersContext, name: string): Job
 function readItem(sent: Sent, context: TimersContext): JobItem {
   const queue = textIn(sent, 'queue');
   if (queue === undefined) throw bad('queue is missing: send the name of a queue');
-  const partition = textIn(sent, 'partition') ?? DEFAULT_PARTITION;
+  const priority = priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined);
+  const partition = textIn(sent, 'partition') ?? defaultPartition(priority);
   const group = textIn(sent, 'group');
   const tooLong = nameBudgetError({
     tenant: utf8Size(context.tenant),
@@ -181,7 +182,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     key: keyIn(sent, 'key'),
     ...followUpIn(sent, dependsOn),
     delayUs,
-    priority: priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined),
+    priority,
     dependsOn,
     ...missingDependencyIn(sent),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? JOB_LIFETIMES.ttlSeconds,

@@ -2,6 +2,7 @@
 
 import { PAUSE, RATE } from '../../messaging/flow-control/feature.ts';
 import type { Rate, SetPauseCommand } from '../../messaging/flow-control/feature.ts';
+import { DEFAULT_PARTITION } from '../../limits.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
@@ -17,6 +18,19 @@ export const POOL_LIMITS = {
   keysListedMax: 1000,
   priorityMax: 9,
 } as const;
+
+/**
+ * The partition of a message, job or timer that names none. Each priority has its own, because a priority moves only
+ * whole partitions. The SDK has the same rule.
+ */
+export function defaultPartition(priority = 0): string {
+  return priority === 0 ? DEFAULT_PARTITION : `${DEFAULT_PARTITION}.priority-${priority}`;
+}
+
+/** Whether {@link defaultPartition} gives this name for some priority. */
+export function isDefaultPartition(name: string): boolean {
+  return name === defaultPartition(Number(name.at(-1)) || 0);
+}
 
 /** Undefined means unlimited. */
 export interface PoolLimits {

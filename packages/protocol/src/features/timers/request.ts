@@ -17,8 +17,8 @@ import type { Findings } from '../../input/warning.ts';
 import { JsonScanner } from '../../json/scanner.ts';
 import { shown } from '../../json/shown.ts';
 import { stringAt } from '../../json/strings.ts';
-import { DEFAULT_PARTITION } from '../../limits.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
+import { defaultPartition } from '../pools/feature.ts';
 import { priorityOf } from '../pools/priority.ts';
 import { decodeBase64 } from './base64.ts';
 import type { ScheduleOperation, TimerAddress, TimerOperation, TimersCommand } from './feature.ts';
@@ -208,7 +208,7 @@ class OperationReader {
   }
 
   #schedule({ queue, timerKey }: TimerAddress, txn: string | undefined): ScheduleOperation {
-    const partition = this.#optionalText('partition') ?? DEFAULT_PARTITION;
+    const partition = this.#optionalText('partition') ?? defaultPartition(priorityOf(this.#sent));
     const tooLong = nameBudgetError({
       tenant: this.#context.tenantBytes,
       queue: utf8Size(queue),

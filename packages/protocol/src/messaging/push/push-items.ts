@@ -1,7 +1,7 @@
 // Reads the items of a JSON push body into columns: spans of payloads, and decoded names and
 // transaction ids.
 
-import { readUuidText, UUID_TEXT_SIZE } from '@queen-ts/base';
+import { encodeUtf8, readUuidText, UUID_TEXT_SIZE } from '@queen-ts/base';
 import { HEADER_LIMITS_DEFAULT } from '../../block/message-headers.ts';
 import { ID_WORDS } from '../../commands/commands.ts';
 import { BrokerError } from '../../errors.ts';
@@ -17,6 +17,7 @@ import { ItemConditions, readOffset } from './item-conditions.ts';
 import { ItemDelays } from './item-delays.ts';
 import { ItemHeaders } from './item-headers.ts';
 import { PushColumns, tooManyItems } from './push-columns.ts';
+import { defaultPartition } from '../../features/pools/feature.ts';
 import { readPriority } from '../../features/pools/priority.ts';
 import type { PushItemsContext } from './push-columns.ts';
 
@@ -155,7 +156,9 @@ export class PushItems extends PushColumns {
   #addItem(context: PushItemsContext): void {
     this.#isAfterPlain = false;
     if (!this.#checkTypes()) return;
-    const group = this.#groupOfItem(context);
+    const priority = this.#spans.starts[FIELD.PRIORITY] === ABSENT ? 0 : this.#readPriority();
+    const group =
+      priority === 0 ? this.#groupOfItem(context) : this.#groupOfUrgent(priority, context);
     if (group < 0) return;
     const position = this.count;
     this.beginItem(group, this.#spans.starts[FIELD.PAYLOAD]!, this.#spans.ends[FIELD.PAYLOAD]!);
@@ -168,18 +171,28 @@ export class PushItems extends PushColumns {
     const hasDelay = starts[FIELD.DELAY_MS] !== ABSENT || starts[FIELD.DELIVER_AT] !== ABSENT;
     if (hasDelay && !this.#keepDelay(context)) return;
     if (starts[FIELD.EXPECTED_OFFSET] !== ABSENT && !this.#keepCondition()) return;
-    if (starts[FIELD.PRIORITY] !== ABSENT) this.#keepPriority();
+    if (priority > 0) (this.priorities ??= [])[position] = priority;
     this.count = position + 1;
     let field = FIELD.PAYLOAD + 1;
     while (field < starts.length && starts[field] === ABSENT) field += 1;
     this.#isAfterPlain = field === starts.length && context.keepsTraceIds !== true;
   }
 
-  #keepPriority(): void {
+  #readPriority(): number {
     const { scanner } = this;
-    if (this.#spans.isNone(scanner.bytes, FIELD.PRIORITY)) return;
-    const priority = readPriority(this.#spans.name(scanner.bytes, FIELD.PRIORITY) ?? '', scanner);
-    if (priority > 0) (this.priorities ??= [])[this.count] = priority;
+    if (this.#spans.isNone(scanner.bytes, FIELD.PRIORITY)) return 0;
+    return readPriority(this.#spans.name(scanner.bytes, FIELD.PRIORITY) ?? '', scanner);
+  }
+
+  /** The group of an item with a priority. An expected offset is one of `Default`, so such an item stays there. */
+  #groupOfUrgent(priority: number, context: PushItemsContext): number {
+    const isConditional = !this.#spans.isNone(this.scanner.bytes, FIELD.EXPECTED_OFFSET);
+    if (isConditional || !this.#isEmpty(FIELD.PARTITION)) return this.#groupOfItem(context);
+    // The next item may look the same, and belong to another group.
+    this.#runQueueStart = ABSENT;
+    if (!this.#readQueue(context)) return FAILED;
+    const name = encodeUtf8(defaultPartition(priority));
+    return this.takeGroup(this.#queue, this.stage(name, 0, name.length), context);
   }
 
   /** False, with a problem, when the expected offset is invalid. */

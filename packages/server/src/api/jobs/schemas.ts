@@ -15,7 +15,10 @@ export const FINISHED_STATES = JOB_STATES.filter((it) => it !== 'waiting' && it 
 export const JobSubmission = z.object({
   queue: z.string().min(1),
   payload: Payload,
-  partition: z.string().nullish().describe('Absent, null and "" mean `Default`.'),
+  partition: z
+    .string()
+    .nullish()
+    .describe('Absent, null and "" mean `Default`, or with a priority `Default.priority-N`.'),
   group: z
     .string()
     .nullish()

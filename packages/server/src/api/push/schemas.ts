@@ -16,7 +16,9 @@ export const PushItem = z.object({
   partition: z
     .string()
     .nullish()
-    .describe('Absent, null and "" mean `Default`. Created when it does not exist.'),
+    .describe(
+      'Absent, null and "" mean `Default`, or with a priority `Default.priority-N`. Created when it does not exist.',
+    ),
   payload: AnyValue.describe('Any JSON value. Delivered byte for byte as sent.'),
   transactionId: z
     .string()

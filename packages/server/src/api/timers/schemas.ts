@@ -16,7 +16,10 @@ export const TimerOperation = z.union([
     ...address,
     delayMs: z.number().describe('From now. 0 or less fires at once.'),
     payload: z.string().min(1).describe('The JSON of the message, in base64.'),
-    partition: z.string().nullish().describe('Absent, null and "" mean `Default`.'),
+    partition: z
+      .string()
+      .nullish()
+      .describe('Absent, null and "" mean `Default`, or with a priority `Default.priority-N`.'),
     txn: z.string().nullish().describe('The transaction id of the message. Default: its id.'),
     headers: SentHeaders,
     priority: SentPriority,

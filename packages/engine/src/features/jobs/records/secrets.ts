@@ -43,13 +43,15 @@ export function sealSecret(
 export function sealAgain(
   state: State,
   place: Pick<Job, 'tenant' | 'queue' | 'partition'>,
-  message: SealedPayload,
+  /** `partition` is the one that it was sealed for, if that is another. */
+  message: SealedPayload & { readonly partition?: string },
   transactionId: string,
 ): Uint8Array | undefined {
   const cipher = state.feature(Routes).cipherOf?.(place.tenant);
   const binding = new SealBindings(place.queue, place.partition).given(encodeUtf8(transactionId));
   try {
-    return cipher?.seal(openPayload(message, place, cipher.opener), binding);
+    const origin = { queue: place.queue, partition: message.partition ?? place.partition };
+    return cipher?.seal(openPayload(message, origin, cipher.opener), binding);
   } catch (error) {
     if (error instanceof BrokerError) return undefined;
     throw error;

@@ -1,6 +1,6 @@
 // A submit with `followUp` whose key an open job has. Its payload must still run, after that job.
 
-import { jobTransactionId, SEALING } from '@queen-ts/protocol';
+import { isDefaultPartition, jobTransactionId, SEALING } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isHeldJob } from '../records/record.ts';
@@ -35,7 +35,9 @@ export function followUp(
     (it) =>
       isHeldJob(it) &&
       (hasFlag(it, JOB_FLAG.TOLERANT) || !hasFlag(it, JOB_FLAG.DEPENDENT)) &&
-      it.partition === item.partition &&
+      // Another priority gives an item without a partition another one.
+      (it.partition === item.partition ||
+        [it.partition, item.partition].every(isDefaultPartition)) &&
       it.group === item.group &&
       it.submitter === submitter.hash &&
       hasFlag(it, JOB_FLAG.SEALED) === isSealed,
@@ -44,10 +46,19 @@ export function followUp(
   const message = { id, transactionId, payload: item.payload, isEncrypted: true, isMinted: false };
   const payload =
     job && isSealed
-      ? sealAgain(context.state, job, message, jobTransactionId(job.id, job.group))
+      ? sealAgain(
+          context.state,
+          job,
+          { ...message, partition: item.partition },
+          jobTransactionId(job.id, job.group),
+        )
       : item.payload;
   if (job === undefined || payload === undefined) return { after: holders[0] };
-  holdMessage(context, job, envelopeOfJob({ ...item, payload }, producerSub));
+  holdMessage(
+    context,
+    job,
+    envelopeOfJob({ ...item, partition: job.partition, payload }, producerSub),
+  );
   const priority = item.priority ?? 0;
   const flags = (job.flags % 2 ** PRIORITY_SHIFT) | (priority << PRIORITY_SHIFT);
   if (flags === job.flags) return { merged: job };
