@@ -62,18 +62,23 @@ class Declaration {
   }
 
   render(name: string, schema: Schema): string {
-    const { omit = [], optional = [], required = [], untyped = [], isInterface } = this.#type;
+    const { isInterface } = this.#type;
     const body = this.#expand(schema, '');
-    const stale = [...omit, ...optional, ...required, ...untyped].find(
-      (it) => !this.#paths.has(it),
-    );
+    const stale = this.#changed().find((it) => !this.#paths.has(it));
     if (stale !== undefined) throw new Error(`the schema of ${name} has no field ${stale}`);
     const declaration = isInterface ? `interface ${name} ${body}` : `type ${name} = ${body};`;
     return `${comment(schema)}${this.#type.isLocal ? '' : 'export '}${declaration}`;
   }
 
   nameOrExpand(schema: Schema, path: string): string {
-    return this.#names.get(schema) ?? this.#expand(schema, path);
+    const isChanged = this.#changed().some((it) => it.startsWith(`${path}.`));
+    return (isChanged ? undefined : this.#names.get(schema)) ?? this.#expand(schema, path);
+  }
+
+  /** The paths of the fields that differ from the schema. */
+  #changed(): string[] {
+    const { omit = [], optional = [], required = [], untyped = [] } = this.#type;
+    return [...omit, ...optional, ...required, ...untyped];
   }
 
   #expand(schema: Schema, path: string): string {

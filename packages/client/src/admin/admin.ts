@@ -80,8 +80,8 @@ export class Admin extends PoolOperations {
    * @example
    * const pool = await queen.admin.call('GET /api/v1/pools/:pool', { params: { pool: 'llm' } });
    */
-  call<R extends Route>(route: R, ...input: CallArguments<R, object>): Promise<ResponseOf<R>> {
-    return this.#http.call(route, ...(input as CallArguments<R>));
+  call<R extends Route>(route: R, ...input: CallArguments<R>): Promise<ResponseOf<R>> {
+    return this.#http.call(route, ...input);
   }
 
   async getOverview(params?: Query): Promise<AdminBody> {

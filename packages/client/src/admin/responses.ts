@@ -218,9 +218,9 @@ export interface Routes {
   'GET /api/v1/jobs': {
     query:
       | 'queue'
-      | 'state'
       | 'partition'
       | 'partitionPrefix'
+      | 'state'
       | 'parent'
       | 'retrying'
       | 'after'
@@ -469,8 +469,7 @@ export interface ClusterMember {
   /** The member’s data directory is not the one that joined the cluster. */
   readonly identityRefused: boolean;
   readonly receivesSnapshot: boolean;
-  /** The progress of the snapshot that the leader is sending to the member. */
-  readonly catchUp?: { readonly sentBytes: number; readonly expectedBytes: number };
+  readonly catchUp?: CatchUp;
 }
 
 /** The cluster as one member sees it. */
@@ -482,8 +481,7 @@ export type ClusterMembers = {
   term: number;
   self: number;
   complete: boolean;
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
   members: MemberFacts[];
 };
 
@@ -523,7 +521,7 @@ export type DlqSignatures = {
     /** A valid `signature` in a filter of dead letters. */
     text: string;
     n: number;
-    share: number;
+    share: Amount;
     example: string;
   }[];
   byDay: { day: string; n: number }[];
@@ -646,26 +644,8 @@ export interface Explanation {
     /** Ordered groups: its stack, if it had one. */
     lastErrorStack?: string;
   };
-  /** An unsettled message that was first delivered more than `completedRetentionSeconds` ago. */
-  retentionHold?: {
-    partition: string;
-    offset: number;
-    /** The settled messages after it, which stay until it is settled. */
-    messages: number;
-    /** Their size, estimated from the mean of the partition. */
-    bytes: number;
-  };
-  /** Pop mode: the cap that keeps messages of the partition from being delivered. */
-  cap?: {
-    /** The setting: `maxInFlight`, `maxUnsettled` or `POP_MAX_ENTRIES`. */
-    name: string;
-    /** Whose messages count: `partition`, `group`, `queue`, `tenant` or `cluster`. */
-    scope: string;
-    /** How many messages that scope may hold now. */
-    limit: number;
-    /** The cap and its cure as a sentence. Its wording may change. */
-    explanation: string;
-  };
+  retentionHold?: RetentionHold;
+  cap?: Cap;
   /** Pop mode: delivered messages that are with a worker, in a backoff, or deliverable. */
   receipts: { leased: number; waiting: number; ready: number } | null;
 }
@@ -839,7 +819,7 @@ export type GroupConsumers = {
   /** Includes messages in flight. */
   pending: number;
   processing: number;
-  lagSeconds: number;
+  lagSeconds: Amount;
   waitingConsumers: number | null;
   lastPopAt: string | null;
   /**
@@ -890,8 +870,7 @@ export type History = {
   stepSeconds: number;
   /** False if a member is missing or a step left queues out. */
   complete: boolean;
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
   points: HistoryPoint[];
 };
 
@@ -970,16 +949,16 @@ export interface KafkaGroupRow {
 /** Rates and backlog in one step. A value that was not recorded is null. */
 export type HistoryPoint = {
   timestamp: string;
-  pushPerSecond: number | null;
-  popPerSecond: number | null;
-  ackPerSecond: number | null;
-  failPerSecond: number | null;
-  deadLettersPerSecond: number | null;
+  pushPerSecond: Amount | null;
+  popPerSecond: Amount | null;
+  ackPerSecond: Amount | null;
+  failPerSecond: Amount | null;
+  deadLettersPerSecond: Amount | null;
   /** Includes messages in flight. */
   pending: number | null;
   processing: number | null;
   deadLetters: number | null;
-  lagSeconds: number | null;
+  lagSeconds: Amount | null;
   waitingConsumers: number | null;
 };
 
@@ -1050,8 +1029,7 @@ export type MemberFacts = {
   role: 'voter' | 'learner';
   state: 'leader' | 'follower' | 'candidate' | 'learner' | 'unreachable';
   reachable: boolean;
-  /** The progress of the snapshot that the leader is sending to the member. */
-  catchUp?: { sentBytes: number; expectedBytes: number };
+  catchUp?: CatchUp;
   link?: LinkStatus;
   /** Whether it reports that its data directory is not the one that joined the cluster. */
   identityRefused?: boolean;
@@ -1074,7 +1052,7 @@ export type MemberFacts = {
   clockSkewMs: number | null;
   /** The cluster’s clock, which stamps messages, minus its wall clock. */
   clusterClockOffsetMs?: number | null;
-  roundTripMs: number | null;
+  roundTripMs: Amount | null;
   /** Unexpected exceptions that the node survived. */
   internalErrors?: {
     /** Since the node started. */
@@ -1088,11 +1066,11 @@ export type MemberFacts = {
   disk: {
     usedBytes: number;
     freeBytes: number;
-    usedRatio: number;
+    usedRatio: Amount;
     /** The ratio from which pushes are refused. */
-    highWatermark: number;
+    highWatermark: Amount;
     /** The ratio below which they are accepted again. */
-    lowWatermark: number;
+    lowWatermark: Amount;
     /** Whether it refuses pushes because a voter’s disk is full. */
     full: boolean;
   } | null;
@@ -1100,13 +1078,13 @@ export type MemberFacts = {
   openFiles: { used: number; limit: number } | null;
   memory: { rssBytes: number; heapUsedBytes: number; limitBytes: number } | null;
   /** Only while it converts the messages of an older release to segments: the part that is done. */
-  convertedRatio?: number;
+  convertedRatio?: Amount;
   /** Only while segment files wait for their repair. */
-  damagedSegments?: number;
+  damagedSegments?: Amount;
   /** The release of its time zone data, such as `2026c`. */
   zoneData?: string;
   /** The used part of the numbers for queues, groups, partitions and dead letters, from 0 to 1. */
-  numbersUsed?: Record<string, number>;
+  numbersUsed?: Record<string, Amount>;
   exposure: {
     address: string;
     authenticated: boolean;
@@ -1455,17 +1433,16 @@ export type QueueOps = {
     partitionsDeleted: number | null;
     avgLagMs: number | null;
     maxLagMs: number | null;
-    pushPerSecond: number | null;
-    popPerSecond: number | null;
-    ackPerSecond: number | null;
-    emptyPerSecond: number | null;
+    pushPerSecond: Amount | null;
+    popPerSecond: Amount | null;
+    ackPerSecond: Amount | null;
+    emptyPerSecond: Amount | null;
     parkedCount: number | null;
   }[];
   queues: string[];
   /** False if a member is missing or a step left queues out. */
   complete: boolean;
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
 };
 
 /** The options of a queue. Times are in seconds unless a name or a description says otherwise. */
@@ -1583,16 +1560,16 @@ export interface QueueOptions {
 /** The averages of one queue. */
 export type QueueRate = {
   queue: string;
-  pushPerSecond: number | null;
-  popPerSecond: number | null;
-  ackPerSecond: number | null;
-  failPerSecond: number | null;
-  deadLettersPerSecond: number | null;
+  pushPerSecond: Amount | null;
+  popPerSecond: Amount | null;
+  ackPerSecond: Amount | null;
+  failPerSecond: Amount | null;
+  deadLettersPerSecond: Amount | null;
   /** Includes messages in flight. */
   pending: number | null;
   /** Positive while the backlog grows. */
   pendingChange: number | null;
-  lagSeconds: number | null;
+  lagSeconds: Amount | null;
 };
 
 /** The queues that were not idle, busiest first. */
@@ -1600,8 +1577,7 @@ export type QueueRates = {
   rangeSeconds: number;
   /** False if a member is missing or a step left queues out. */
   complete: boolean;
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
   queues: QueueRate[];
 };
 
@@ -1827,8 +1803,7 @@ export type StatusAnalytics = {
   interval: 'hour';
   from: string;
   to: string;
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
 };
 
 /** Throughput over a range, newest first, and the present totals. */
@@ -1841,18 +1816,18 @@ export type StatusSummary = {
     ingested: number;
     processed: number;
     popMessages: number;
-    ingestedPerSecond: number;
-    processedPerSecond: number;
-    popPerSecond: number;
+    ingestedPerSecond: Amount;
+    processedPerSecond: Amount;
+    popPerSecond: Amount;
     avgLagMs: number | null;
     maxLagMs: number | null;
-    avgEventLoopLagMs: number | null;
-    maxEventLoopLagMs: number | null;
+    avgEventLoopLagMs: Amount | null;
+    maxEventLoopLagMs: Amount | null;
     ackFailed: number;
     dlqCount: number;
-    queenCpuUserPct: number | null;
-    queenCpuSysPct: number | null;
-    queenRssMb: number | null;
+    queenCpuUserPct: Amount | null;
+    queenCpuSysPct: Amount | null;
+    queenRssMb: Amount | null;
   }[];
   queues: {
     id: string;
@@ -1873,7 +1848,7 @@ export type StatusSummary = {
     /** Failed acks in the range. */
     failed: number;
     requests: { push: number; pop: number; ack: number };
-    batchEfficiency: { push: number; pop: number; ack: number };
+    batchEfficiency: { push: Amount; pop: Amount; ack: Amount };
   };
   leases: { active: number; partitionsWithLeases: number; totalBatchSize: number };
   deadLetterQueue: {
@@ -1886,8 +1861,7 @@ export type StatusSummary = {
   /** Empty for a tenant, and for a token with grants. */
   workers: WorkerRow[];
   errors: { ackFailed: number; dlqMessages: number };
-  /** Members that did not respond in time. */
-  nodesMissing?: number[];
+  nodesMissing?: NodesMissing;
 };
 
 export type StreamPartitionList = {
@@ -1956,8 +1930,7 @@ export type SystemMetrics = {
     }[];
   }[];
   pointCount: number;
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
 };
 
 export interface TimerPage {
@@ -2058,12 +2031,12 @@ export type WorkerMetrics = {
     pushMessages: number;
     popMessages: number;
     ackMessages: number;
-    pushPerSecond: number;
-    popPerSecond: number;
-    ackPerSecond: number;
+    pushPerSecond: Amount;
+    popPerSecond: Amount;
+    ackPerSecond: Amount;
     jobsDone: number;
-    avgEventLoopLagMs: number | null;
-    maxEventLoopLagMs: number | null;
+    avgEventLoopLagMs: Amount | null;
+    maxEventLoopLagMs: Amount | null;
     avgLagMs: number | null;
     maxLagMs: number | null;
     ackSuccess: number;
@@ -2088,8 +2061,7 @@ export type WorkerMetrics = {
     totalDlq: number;
     pendingMessages: number;
   };
-  /** Members that did not respond in time. */
-  nodesMissing: number[];
+  nodesMissing: NodesMissing;
 };
 
 export type BlockList = {
@@ -2230,7 +2202,7 @@ export type FoundMessageFields = {
   lost?: true;
 };
 
-export type GaugeRange = { avg: number; min: number; max: number; last: number };
+export type GaugeRange = { avg: Amount; min: Amount; max: Amount; last: Amount };
 
 export type KvRowFields = {
   key: string;
@@ -2260,8 +2232,8 @@ export type WorkerRow = {
   hostname: string;
   /** The node id. */
   workerId: number;
-  avgEventLoopLagMs: number | null;
-  maxEventLoopLagMs: number | null;
+  avgEventLoopLagMs: Amount | null;
+  maxEventLoopLagMs: Amount | null;
   /** Items of the pushes and acks that it received. */
   messagesProcessed: number;
 };
@@ -2438,31 +2410,7 @@ export type Overview = {
 };
 
 export type PartitionRows = {
-  partitions: {
-    /** Id of a partition. A re-created partition gets a new id. */
-    id: string;
-    name: string;
-    createdAt: string;
-    messages: {
-      total: number;
-      pending: number;
-      processing: number;
-      completed: number;
-      deadLetter: number;
-    };
-    stats: {
-      total: number;
-      pending: number;
-      processing: number;
-      completed: number;
-      deadLetter: number;
-    };
-    cursor: { totalConsumed: number; batchesConsumed: number };
-    lastActivity: string | null;
-    oldestMessage: string | null;
-    newestMessage: string | null;
-    retainedBytes: number;
-  }[];
+  partitions: PartitionRow[];
   /** `after` of the next page; null on the last page. */
   next: string | null;
 };
@@ -2569,12 +2517,7 @@ type CheckResult = {
 
 type KafkaConfigsResult = { configured: true };
 
-type QueueListing =
-  | QueueList
-  | {
-      queues: { id: string; name: string; queue: string; partitions: number; createdAt: string }[];
-      stats: 'lanes';
-    };
+type QueueListing = QueueList | { queues: ShortRow[]; stats: 'lanes' };
 
 type DeleteQueueAnswer =
   | { deleted: true; existed: true; queue: string }
@@ -2803,34 +2746,9 @@ type InFlightAnswer = {
   };
   oldestUnsettledAgeMs: number;
   /** What unsettled messages keep from retention in all partitions, if anything. */
-  retentionHolds?: {
-    bytes: number;
-    /** An unsettled message that was first delivered more than `completedRetentionSeconds` ago. */
-    largest: {
-      partition: string;
-      offset: number;
-      /** The settled messages after it, which stay until it is settled. */
-      messages: number;
-      /** Their size, estimated from the mean of the partition. */
-      bytes: number;
-    };
-  };
+  retentionHolds?: { bytes: number; largest: RetentionHold };
   /** The number of partitions in which a cap holds messages back, and one of them. */
-  capped?: {
-    partitions: number;
-    partition: string;
-    /** Pop mode: the cap that keeps messages of the partition from being delivered. */
-    cap: {
-      /** The setting: `maxInFlight`, `maxUnsettled` or `POP_MAX_ENTRIES`. */
-      name: string;
-      /** Whose messages count: `partition`, `group`, `queue`, `tenant` or `cluster`. */
-      scope: string;
-      /** How many messages that scope may hold now. */
-      limit: number;
-      /** The cap and its cure as a sentence. Its wording may change. */
-      explanation: string;
-    };
-  };
+  capped?: { partitions: number; partition: string; cap: Cap };
   items: {
     partition: string;
     /** Id of a partition. A re-created partition gets a new id. */
@@ -2951,9 +2869,7 @@ type ChangedAnswer = {
   )[];
 };
 
-type SubmittedJobs = {
-  jobs: ({ id: string; created: boolean } | { error: string; code: string })[];
-};
+type SubmittedJobs = { jobs: (SubmittedJob | { error: string; code: string })[] };
 
 type JobList = {
   jobs: JobDetail[];
@@ -3099,7 +3015,7 @@ type ChangedJob = {
     | 'removed';
 };
 
-type SubmittedChildren = { children: { id: string; created: boolean }[] };
+type SubmittedChildren = { children: SubmittedJob[] };
 
 type TimersAnswer = { results: TimerResult[] };
 
@@ -3609,11 +3525,61 @@ type MetricsSummary = {
   raft: RaftView;
 };
 
+type ShortRow = { id: string; name: string; queue: string; partitions: number; createdAt: string };
+
+type PartitionRow = {
+  /** Id of a partition. A re-created partition gets a new id. */
+  id: string;
+  name: string;
+  createdAt: string;
+  messages: {
+    total: number;
+    pending: number;
+    processing: number;
+    completed: number;
+    deadLetter: number;
+  };
+  stats: {
+    total: number;
+    pending: number;
+    processing: number;
+    completed: number;
+    deadLetter: number;
+  };
+  cursor: { totalConsumed: number; batchesConsumed: number };
+  lastActivity: string | null;
+  oldestMessage: string | null;
+  newestMessage: string | null;
+  retainedBytes: number;
+};
+
 /** `count` deliveries in `perMs`, and at most `burst` at once. */
 type Rate = { count: number; perMs: number; burst: number };
 
 /** A partition whose lease or receipts take slots. */
 type SlotHolder = { queue: string; group: string | null; partition: string; slots: number };
+
+/** An unsettled message that was first delivered more than `completedRetentionSeconds` ago. */
+type RetentionHold = {
+  partition: string;
+  offset: number;
+  /** The settled messages after it, which stay until it is settled. */
+  messages: number;
+  /** Their size, estimated from the mean of the partition. */
+  bytes: number;
+};
+
+/** Pop mode: the cap that keeps messages of the partition from being delivered. */
+type Cap = {
+  /** The setting: `maxInFlight`, `maxUnsettled` or `POP_MAX_ENTRIES`. */
+  name: string;
+  /** Whose messages count: `partition`, `group`, `queue`, `tenant` or `cluster`. */
+  scope: string;
+  /** How many messages that scope may hold now. */
+  limit: number;
+  /** The cap and its cure as a sentence. Its wording may change. */
+  explanation: string;
+};
 
 /** A partition that is paused for one group. */
 type PausedPartition = { queue: string; group: string; partition: string; pause: Pause };
@@ -3631,6 +3597,8 @@ type EntityPart = {
   /** Trace events. */
   traces: number;
 };
+
+type SubmittedJob = { id: string; created: boolean };
 
 type StreamCycleFailed = { success: false; error: string; reason: string };
 
@@ -3715,6 +3683,11 @@ type EphemeralOptions = {
   windowBuffer?: { ms: number; count: number };
 };
 
+/** Members that did not respond in time. */
+type NodesMissing = number[];
+
+type Amount = number;
+
 type RaftView = {
   role: 'leader' | 'follower' | 'candidate' | 'learner' | 'stopped';
   leader: boolean;
@@ -3747,6 +3720,9 @@ type LockHolder = {
   renewedAt?: string;
   expiresAt?: string | null;
 };
+
+/** The progress of the snapshot that the leader is sending to the member. */
+type CatchUp = { sentBytes: number; expectedBytes: number };
 
 type ExtendBody = {
   /** Seconds from now. Values below 1 count as 1. Never shortens the lease. */
@@ -3946,11 +3922,7 @@ type ReplayBody = {
   readonly queue?: string | null | undefined;
   /** Default: the message’s original location. */
   readonly partition?: string | null | undefined;
-  /**
-   * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
-   * default there.
-   */
-  readonly onlyFailedGroup?: boolean | null | undefined;
+  readonly onlyFailedGroup?: OnlyFailedGroup | undefined;
 };
 
 type EditedReplayBody = {
@@ -3958,11 +3930,7 @@ type EditedReplayBody = {
   readonly queue?: string | null | undefined;
   /** Default: the message’s original location. */
   readonly partition?: string | null | undefined;
-  /**
-   * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
-   * default there.
-   */
-  readonly onlyFailedGroup?: boolean | null | undefined;
+  readonly onlyFailedGroup?: OnlyFailedGroup | undefined;
   /** The corrected payload: any JSON value, stored as it is sent. */
   readonly payload: unknown;
 };
@@ -3986,11 +3954,7 @@ type DeadLetterRedriveBody = {
   readonly cursor?: string | null | undefined;
   /** Most dead letters in this step. Default: 100. */
   readonly limit?: number | null | undefined;
-  /**
-   * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
-   * default there.
-   */
-  readonly onlyFailedGroup?: boolean | null | undefined;
+  readonly onlyFailedGroup?: OnlyFailedGroup | undefined;
   readonly destination?:
     | {
         /** Default: the message’s original location. */
@@ -4442,19 +4406,7 @@ type StreamCycleBody = {
         /**
          * Stores that message under its own ids, in place of the payload. The default partition is the cycle's.
          */
-        readonly link?:
-          | {
-              /** Or `queue` and `partition`. */
-              readonly partitionId?: string | null | undefined;
-              readonly queue?: string | null | undefined;
-              readonly partition?: string | null | undefined;
-              readonly offset: number;
-              readonly transactionId: string;
-              /** As which a key or client token must be allowed to consume it. */
-              readonly consumerGroup?: string | null | undefined;
-            }
-          | null
-          | undefined;
+        readonly link?: LinkedMessage | null | undefined;
       }[]
     | null
     | undefined;
@@ -4621,11 +4573,29 @@ type TokenBody = {
   /** Id or name of the key. An admin must send it. */
   readonly key?: string | undefined;
   /** Grants that must hold as well as the key's. */
-  readonly allow?: readonly WrittenGrant[] | undefined;
+  readonly allow?:
+    | readonly {
+        readonly queue?: string | undefined;
+        readonly kv?: string | undefined;
+        readonly timers?: string | undefined;
+        readonly partition?: string | undefined;
+        readonly group?: string | undefined;
+        readonly key?: string | undefined;
+        readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+      }[]
+    | undefined;
 };
 
 type KeyBody = {
-  readonly grants: readonly WrittenGrant[];
+  readonly grants: readonly {
+    readonly queue?: string | undefined;
+    readonly kv?: string | undefined;
+    readonly timers?: string | undefined;
+    readonly partition?: string | undefined;
+    readonly group?: string | undefined;
+    readonly key?: string | undefined;
+    readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+  }[];
   /** Requests a second on each node, for the key and for each subject. A burst defaults to its rate. */
   readonly limits?:
     | {
@@ -4644,7 +4614,15 @@ type KeyBody = {
 };
 
 type KeyPolicyBody = {
-  readonly grants: readonly WrittenGrant[];
+  readonly grants: readonly {
+    readonly queue?: string | undefined;
+    readonly kv?: string | undefined;
+    readonly timers?: string | undefined;
+    readonly partition?: string | undefined;
+    readonly group?: string | undefined;
+    readonly key?: string | undefined;
+    readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+  }[];
   /** Requests a second on each node, for the key and for each subject. A burst defaults to its rate. */
   readonly limits?:
     | {
@@ -4818,6 +4796,12 @@ type QueueOptionsPatch = {
   readonly task?: unknown;
 };
 
+/**
+ * Deliver the copy to the group that failed, and to no other. Needs the original queue, and is the
+ * default there.
+ */
+type OnlyFailedGroup = boolean | null;
+
 type SentRate = {
   /** Deliveries in each period. */
   readonly count: number;
@@ -4897,6 +4881,17 @@ type TimerOperation =
       /** Echoed when there is no such timer. */
       readonly txn?: string | null | undefined;
     };
+
+type LinkedMessage = {
+  /** Or `queue` and `partition`. */
+  readonly partitionId?: string | null | undefined;
+  readonly queue?: string | null | undefined;
+  readonly partition?: string | null | undefined;
+  readonly offset: number;
+  readonly transactionId: string;
+  /** As which a key or client token must be allowed to consume it. */
+  readonly consumerGroup?: string | null | undefined;
+};
 
 type KvOperation =
   | {
@@ -5030,14 +5025,3 @@ type LockOperation =
       /** 1 to 256 bytes, without control characters and `#`. */
       readonly name: string;
     };
-
-/** One of `queue`, `kv` and `timers`. Each text is a name or `prefix*`, and may contain `{sub}`. */
-type WrittenGrant = {
-  readonly queue?: string | undefined;
-  readonly kv?: string | undefined;
-  readonly timers?: string | undefined;
-  readonly partition?: string | undefined;
-  readonly group?: string | undefined;
-  readonly key?: string | undefined;
-  readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
-};

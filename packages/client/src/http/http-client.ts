@@ -82,6 +82,9 @@ export interface Request {
   readonly onUnknownOutcome?: () => void;
 }
 
+/** How a call by route is sent. */
+type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
+
 /** The HTTP side of one client. */
 export class HttpClient {
   readonly longPolls = new LongPolls();
@@ -136,7 +139,10 @@ export class HttpClient {
    * Calls a route with JSON. Unless the call says otherwise, a GET is repeated freely, and any other request under an
    * `Idempotency-Key`. The `warning` of the response to a change is logged.
    */
-  async call<R extends Route>(route: R, ...[call]: CallArguments<R>): Promise<ResponseOf<R>> {
+  async call<R extends Route>(
+    route: R,
+    ...[call]: CallArguments<R, Sending>
+  ): Promise<ResponseOf<R>> {
     const request = requestOf(route, call);
     const result = await this.send<ResponseOf<R>>(request);
     const { warning } = Object(result) as { readonly warning?: string };

@@ -2,7 +2,6 @@
 
 import type { Routes } from '../admin/responses.ts';
 import { ALSO_IN_QUERY } from './also-in-query.ts';
-import type { Request } from './http-client.ts';
 import { queryString, segment } from './paths.ts';
 import type { Query } from './paths.ts';
 
@@ -34,25 +33,31 @@ type Input<R extends Route> = Pick<Routes[R], keyof Routes[R] & 'body'> & {
     ? unknown
     : { readonly params: Readonly<Record<Names<R>, string | number>> });
 
-type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
-
 /** The argument of a call, which may be left out if nothing in it is required. */
-export type CallArguments<R extends Route, Options = Sending> =
+export type CallArguments<R extends Route, Options = object> =
   object extends Input<R> ? [call?: Input<R> & Options] : [call: Input<R> & Options];
 
-/** The request of a call. Throws `invalid_argument` for a name that its path cannot hold. */
-export function requestOf(route: Route, call: object = {}): Request {
+/** What a route and its input make of a request. */
+interface Addressed {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  readonly body: string | undefined;
+  readonly repeat: 'safe' | 'keyed';
+}
+
+/** The request of a call, with the call's other options. Throws `invalid_argument` for a name that its path cannot hold. */
+export function requestOf(route: Route, call: object = {}): Addressed {
   const {
     params = {},
     query,
     body,
     ...sending
-  } = call as Sending & {
+  } = call as {
     readonly params?: Readonly<Record<string, string | number>>;
     readonly query?: Query;
     readonly body?: unknown;
   };
-  const [method, pattern] = route.split(' ') as [Request['method'], string];
+  const [method, pattern] = route.split(' ') as [Addressed['method'], string];
   const all = { ...query };
   const path = pattern.replaceAll(/:(\w+)/g, (_, name: string, at: number) => {
     const value = params[name]!;

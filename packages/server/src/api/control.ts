@@ -13,14 +13,13 @@ import {
 import type { OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadlineIn } from '../edge.ts';
 import type { Edge, HotEdge } from '../edge.ts';
-import type { ByteBudget } from '../http/budgets/byte-budget.ts';
+import { withBody } from '../http/body/with-body.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { parseQuery } from '../http/request/query.ts';
+import { rawQuery } from '../http/request/target.ts';
 import { readInRoom } from './read-in-room.ts';
 import { requestOptions } from './request-options.ts';
 import type { Write } from './request-options.ts';
-import { rawQuery } from '../http/request/target.ts';
-import { withBody } from '../http/body/with-body.ts';
 
 /**
  * Reads the state of this node. A read from the leader sees every write that was acknowledged before it. In a route
@@ -76,16 +75,6 @@ export async function submitCommand<K extends ControlCommand['kind']>(
   return outcome as OutcomeFor<K>;
 }
 
-/** Wraps the handler of a small body. Routes that settle or renew messages pass `edge.ackBudget`. */
-export function bodyHandler(
-  edge: Edge,
-  handle: (exchange: Exchange, body: Uint8Array) => Promise<Response>,
-  budget: ByteBudget = edge.controlBudget,
-): (exchange: Exchange) => Promise<Response> {
-  const admission = { budget, bytesMax: edge.config.bodyBytesMax };
-  return (exchange) => withBody(exchange, admission, handle);
-}
-
 /** Reads a body and gives its room back at once: for requests that may wait long afterwards. */
 export function takeBody<T>(
   edge: HotEdge,
@@ -117,6 +106,7 @@ export function queryOf(exchange: Exchange): QueryReader {
   return new QueryReader((name) => parameters.get(name));
 }
 
-function refusal({ code, message, retryAfterSeconds }: Refused): BrokerError {
+/** The error for a refused command. */
+export function refusal({ code, message, retryAfterSeconds }: Refused): BrokerError {
   return new BrokerError(code, message, { retryAfterSeconds });
 }

@@ -1,7 +1,6 @@
 // The route record: everything about one route in one value, which needs no running node.
 
 import type { Registry } from 'prom-client';
-import type { z } from 'zod';
 import type { Edge, HotEdge } from '../edge.ts';
 import type { OpenApiDocument } from './openapi/document-types.ts';
 import type { Handler, RouteFacts } from '../http/route-facts.ts';
@@ -29,14 +28,6 @@ export interface RouteRecord extends RouteFacts {
   readonly handlerWhileLoading?: Handler;
 }
 
-/** Schemas by their names in the OpenAPI document. Every body and response schema of a route needs a name. */
-export interface NamedSchemas {
-  /** Request bodies and their parts, described as clients may send them. */
-  readonly requests: Readonly<Record<string, z.ZodType>>;
-  /** Response bodies and their parts. */
-  readonly responses: Readonly<Record<string, z.ZodType>>;
-}
-
 /** What one folder of `api/` contributes. */
 export interface Feature {
   readonly routes: readonly RouteRecord[];
@@ -47,11 +38,6 @@ export interface Feature {
 /** A route that worker threads serve themselves. Its handler cannot reach what only the core thread has. */
 export interface HotRouteRecord extends RouteRecord {
   readonly handler: (edge: HotEdge) => Handler;
-}
-
-/** A feature of such routes. */
-export interface HotFeature extends Feature {
-  readonly routes: readonly HotRouteRecord[];
 }
 
 /** A route that is ready to be mounted. */

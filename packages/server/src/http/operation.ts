@@ -133,40 +133,6 @@ export const BAD_QUERY: ResponseShape = {
   example: 'query parameter limit must be an integer, not "x"',
 };
 
-/** `limit` and `offset` of a page. */
-export function pageParameters(limits: {
-  readonly limitDefault: number;
-  readonly limitMax: number;
-}): readonly QueryParameter[] {
-  return [
-    {
-      name: 'limit',
-      description: `Page size, clamped to the range 1 to ${limits.limitMax}.`,
-      schema: { type: 'integer', default: limits.limitDefault },
-    },
-    {
-      name: 'offset',
-      description: 'Rows to skip. Negative values count as 0.',
-      schema: { type: 'integer', default: 0 },
-    },
-  ];
-}
-
-/** A filter by text; empty is the same as absent. */
-export function textFilter(name: string, description: string): QueryParameter {
-  return { name, description, schema: { type: 'string' } };
-}
-
-/** A boolean parameter. */
-export function flagParameter(name: string, description: string, isOn = false): QueryParameter {
-  return { name, description, schema: { type: 'boolean', default: isOn } };
-}
-
-/** A parameter that a shared parser reads and this route does not use. */
-export function ignoredParameter(name: string, type: ParameterSchema['type']): QueryParameter {
-  return { name, description: 'Accepted, but has no effect on this route.', schema: { type } };
-}
-
 /** The errors of a request that sets a filter or a source. */
 export const ROUTE_ERRORS: readonly ErrorCode[] = [
   'bad_where',

@@ -89,7 +89,13 @@ export function* readBudgetHolders(
   view: EngineView,
   max: number,
   only?: string,
-): Read<BudgetUsage & { readonly holders: HolderUsage[]; readonly truncated: boolean }> {
+): Read<
+  Omit<BudgetUsage, 'tenants'> & {
+    readonly tenants: (TenantUsage & { readonly kinds: ReturnType<typeof kindsOf> })[];
+    readonly holders: HolderUsage[];
+    readonly truncated: boolean;
+  }
+> {
   const { state } = view;
   const usage = yield* readBudgetUsage(view, max, only);
   const tenants = usage.tenants.map((it) => ({ ...it, kinds: kindsOf(state, it.tenant) }));

@@ -10,12 +10,23 @@ import type { StreamCycleOutcome } from './feature.ts';
 
 type Committed = NonNullable<StreamCycleOutcome['committed']>;
 
+interface PushResult extends Record<'queueName' | 'messageId' | 'transactionId', string> {
+  status: 'created' | 'duplicate';
+}
+
+interface CycleBody extends Record<'query_id' | 'partition_id' | 'queueName', string> {
+  success: true;
+  state_ops_applied: number;
+  push_results: PushResult[];
+  ack_result: { success: true; count: number; lease_released: boolean; dlq: boolean } | null;
+}
+
 /** The body, ready for `JSON.stringify`. */
 export function streamCycleBody(
   { command, opCount }: StreamCycleRequest,
   committed: Committed,
   linkIds: StreamCycleOutcome['linkIds'] = [],
-): object {
+): CycleBody {
   const { ack } = committed;
   return {
     success: true,
@@ -35,11 +46,11 @@ function pushResults(
   push: PushCommand,
   { firstId = push.idBase, duplicates }: Committed,
   linkIds: NonNullable<StreamCycleOutcome['linkIds']>,
-): object[] {
+): PushResult[] {
   const linked = new Map(push.links?.map(({ position }, i) => [position, linkIds[i]]));
   const originals = new Map(duplicates.map(({ position, messageId }) => [position, messageId]));
   const queueOf = queueOfItems(push);
-  const results = Array.from<object>({ length: push.itemCount });
+  const results = Array.from<PushResult>({ length: push.itemCount });
   let storedCount = 0;
   for (const position of push.order) {
     const original = originals.get(position);
@@ -48,9 +59,9 @@ function pushResults(
     const start = push.itemColumns[position * PUSH_ITEM.WIDTH + PUSH_ITEM.TXN_START]!;
     const size = push.itemColumns[position * PUSH_ITEM.WIDTH + PUSH_ITEM.TXN_LENGTH]!;
     results[position] = {
-      queueName: push.queues[queueOf[position]!],
+      queueName: push.queues[queueOf[position]!]!,
       messageId,
-      transactionId: size === MINTED_TXN ? messageId : decodeUtf8(push.text, start, start + size),
+      transactionId: size === MINTED_TXN ? messageId : decodeUtf8(push.text, start, start + size)!,
       status: original === undefined ? 'created' : 'duplicate',
     };
   }

@@ -1,10 +1,9 @@
 // The two ack routes.
 
+import { feature, rawRoute, returns, takes } from '../contract/index.ts';
 import { LEASE_ID, PARTITION_ID } from '../examples.ts';
-import { WRITE_ERRORS } from '../../http/operation.ts';
-import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { ackHandler } from './ack.ts';
-import { AckAnswer, AckBody, SCHEMAS } from './schemas.ts';
+import * as schemas from './schemas.ts';
 
 const ACK_DESCRIPTION =
   'Both paths accept a single ack or a batch. Completing a message also completes the earlier ' +
@@ -13,41 +12,33 @@ const ACK_DESCRIPTION =
   'the `Queen-Ack-Summary` header counts the result codes.';
 
 const ack = {
-  method: 'POST',
-  section: 'Acknowledge',
   description: ACK_DESCRIPTION,
-  takesIdempotencyKey: true,
   acceptsLate: true,
-  body: {
-    schema: AckBody,
-    isRequired: true,
-    examples: {
-      'a batch': {
-        acknowledgments: [
-          { transactionId: 'order-1001', partitionId: PARTITION_ID, leaseId: LEASE_ID },
-          {
-            transactionId: 'order-1002',
-            partitionId: PARTITION_ID,
-            leaseId: LEASE_ID,
-            status: 'failed',
-            error: 'out of stock',
-          },
-        ],
-        consumerGroup: 'billing',
-      },
-      'a single ack': {
-        transactionId: 'order-1001',
-        partitionId: PARTITION_ID,
-        leaseId: LEASE_ID,
-        status: 'completed',
-      },
+  body: takes(schemas.AckBody, {
+    'a batch': {
+      acknowledgments: [
+        { transactionId: 'order-1001', partitionId: PARTITION_ID, leaseId: LEASE_ID },
+        {
+          transactionId: 'order-1002',
+          partitionId: PARTITION_ID,
+          leaseId: LEASE_ID,
+          status: 'failed',
+          error: 'out of stock',
+        },
+      ],
+      consumerGroup: 'billing',
     },
-  },
+    'a single ack': {
+      transactionId: 'order-1001',
+      partitionId: PARTITION_ID,
+      leaseId: LEASE_ID,
+      status: 'completed',
+    },
+  }),
   responses: {
-    200: {
-      description: 'One result per item, in request order, or counts with `"answer":"counts"`.',
-      schema: AckAnswer,
-      example: [
+    200: returns(
+      schemas.AckAnswer,
+      [
         {
           index: 0,
           transactionId: 'order-1001',
@@ -58,10 +49,10 @@ const ack = {
           noop: false,
         },
       ],
-    },
+      'One result per item, in request order, or counts with `"answer":"counts"`.',
+    ),
   },
   errors: [
-    ...WRITE_ERRORS,
     'payload_too_large',
     'storage_full',
     'encryption_key_missing',
@@ -69,31 +60,27 @@ const ack = {
     'storage_quota_exceeded',
     'state_full',
   ],
-} as const satisfies Partial<HotRouteRecord>;
+} as const;
 
-const ROUTES: readonly HotRouteRecord[] = [
-  {
+export const ACK_API = feature({ section: 'Acknowledge', scope: 'tenant', schemas }, [
+  rawRoute({
     ...ack,
-    path: '/api/v1/ack',
-    role: 'read-write',
-    scope: 'tenant',
+    on: 'POST /api/v1/ack',
     id: 'ack',
+    role: 'read-write',
     openTo: 'clients',
     input: { reviewsBodyOnDemand: true },
     summary: 'Acknowledges messages.',
     handler: ackHandler,
-  },
-  {
+  }),
+  rawRoute({
     ...ack,
-    path: '/api/v1/ack/batch',
-    role: 'read-write',
-    scope: 'tenant',
+    on: 'POST /api/v1/ack/batch',
     id: 'ackBatch',
+    role: 'read-write',
     openTo: 'clients',
     input: { reviewsBodyOnDemand: true },
     summary: 'Acknowledges a batch of messages.',
     handler: ackHandler,
-  },
-];
-
-export const ACK_API: HotFeature = { routes: ROUTES, schemas: SCHEMAS };
+  }),
+]);

@@ -5,7 +5,6 @@ import { ACK_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds, Uuid } from '../fields.ts';
 import { jobReport } from '../jobs/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** One acknowledgement. */
 export const AckItem = z.object({
@@ -62,10 +61,10 @@ const ResponseForm = z
   .describe('`counts`: respond with counts instead of one result per item.');
 
 /** One acknowledgement alone. */
-const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup, answer: ResponseForm });
+export const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup, answer: ResponseForm });
 
 /** Acknowledgements in the batch form, of one group. */
-const BatchAckBody = z.object({
+export const BatchAckBody = z.object({
   acknowledgments: z.array(AckItem).max(ACK_ITEMS_MAX),
   consumerGroup: ConsumerGroup,
   answer: ResponseForm,
@@ -75,7 +74,7 @@ const BatchAckBody = z.object({
 export const AckBody = z.union([BatchAckBody, SingleAckBody]);
 
 /** What became of one item. */
-const AckVerdict = z.object({
+export const AckVerdict = z.object({
   index: z.int().min(0),
   transactionId: z.string(),
   success: z.boolean(),
@@ -97,7 +96,7 @@ const AckVerdict = z.object({
 });
 
 /** How many items succeeded and failed. */
-const AckCounts = z.object({
+export const AckCounts = z.object({
   count: Count,
   success: Count,
   failed: Count,
@@ -106,8 +105,3 @@ const AckCounts = z.object({
 
 /** One verdict per item, in the order of the request, or counts. */
 export const AckAnswer = z.union([z.array(AckVerdict), AckCounts]);
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { AckBody, BatchAckBody, SingleAckBody, AckItem },
-  responses: { AckAnswer, AckVerdict, AckCounts },
-};

@@ -3,11 +3,11 @@
 import { errorSignature, readDeadLetterSample } from '@queen-ts/engine';
 import type { SampledDeadLetter } from '@queen-ts/engine';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { readQueueName, rounded } from './history-query.ts';
+import type { Shown } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import { rounded } from './history-query.ts';
 import { sum } from './processes.ts';
+import type { DlqSignatures } from './schemas.ts';
 
 /** How many dead letters are looked at. */
 export const SAMPLE_SIZE = { default: 200, max: 1000 } as const;
@@ -15,12 +15,10 @@ export const SAMPLE_SIZE = { default: 200, max: 1000 } as const;
 const SIGNATURES_MAX = 8;
 
 /** Shows the signatures. */
-export async function showDlqSignatures(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const queue = readQueueName(edge, query);
-  if (queue === '') return json({ error: 'queue required' }, 400);
-  const group = query.text('consumerGroup') ?? '';
-  const limit = Math.min(Math.max(1, query.int32('limit') ?? SAMPLE_SIZE.default), SAMPLE_SIZE.max);
+export async function showDlqSignatures(
+  edge: Edge,
+  { queue, group, limit }: { queue: string; group: string; limit: number },
+): Promise<Shown<typeof DlqSignatures>> {
   const { total, letters } = await readState(edge, (view) =>
     readDeadLetterSample(view, { queue, group, limit }),
   );
@@ -28,7 +26,7 @@ export async function showDlqSignatures(edge: Edge, exchange: Exchange): Promise
     letter === undefined ? null : edge.broker.calendar.formatUs(letter.failedUs);
   const signatures = tally(letters, ({ error }) => errorSignature(error)).slice(0, SIGNATURES_MAX);
   const days = tally(letters, (letter) => failedAt(letter)!.slice(0, 10));
-  return json({
+  return {
     queue,
     rowsNow: total,
     sample: letters.length,
@@ -47,7 +45,7 @@ export async function showDlqSignatures(edge: Edge, exchange: Exchange): Promise
       example: first.error,
     })),
     byDay: days.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ key, n }) => ({ day: key, n })),
-  });
+  };
 }
 
 /** Counts items by a key, the most frequent first, with the first item of each. */

@@ -3,14 +3,15 @@
 import { formatTimestampMs } from '@queen-ts/base';
 import { RESULT_ROW_BYTES } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT, isGranted, notGranted, QueryError } from '@queen-ts/protocol';
-import type { Access, QueryReader } from '@queen-ts/protocol';
+import type { Access } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { queryInstant } from '../../http/request/query-parameters.ts';
 import { mergeHistories } from '../../monitoring/history/merge.ts';
 import type { MergedBucket } from '../../monitoring/history/merge.ts';
 import { tierOf } from '../../monitoring/history/queue-history.ts';
 import type { HistoryQuery } from '../../monitoring/history/queue-history.ts';
 import { floorTo } from '../../monitoring/history/timeline.ts';
+import { parameter } from '../contract/index.ts';
+import type { Call, Values } from '../contract/index.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -59,12 +60,30 @@ export function rounded(value: number): number {
   return Math.round(value * 1000) / 1000;
 }
 
-/** Reads `from` and `to`; the default is the last hour. Throws QueryError. */
-export function readTimeRange(edge: Edge, query: QueryReader): TimeRange {
+/** `from` and `to`. */
+export const RANGE_QUERY = {
+  from: parameter.instant('Start of the range. Default: an hour before `to`. Six hours are kept.'),
+  to: parameter.instant('End of the range, inclusive. Default: now.'),
+};
+
+/** `queue`, `namespace` and `task`. */
+export const SELECTION_QUERY = {
+  queue: parameter.filter('Only this queue.'),
+  namespace: parameter.filter('Only queues with this namespace.'),
+  task: parameter.filter('Only queues with this task.'),
+};
+
+/** A request for the history of some queues. */
+export type HistoryCall = Call<unknown, Values<typeof RANGE_QUERY & typeof SELECTION_QUERY>>;
+
+/** The default is the last hour. Throws QueryError. */
+export function timeRangeOf({
+  edge,
+  query: { from, to },
+}: Call<unknown, Values<typeof RANGE_QUERY>>): TimeRange {
   const nowMs = wallMs(edge);
-  const [fromUs, toUs] = [queryInstant(query, 'from'), queryInstant(query, 'to')];
-  const toMs = toUs === undefined ? nowMs : Math.floor(toUs / 1000);
-  const fromMs = fromUs === undefined ? toMs - 60 * MINUTE_MS : Math.floor(fromUs / 1000);
+  const toMs = to === undefined ? nowMs : Math.floor(to / 1000);
+  const fromMs = from === undefined ? toMs - 60 * MINUTE_MS : Math.floor(from / 1000);
   if (fromMs > toMs) throw new QueryError('query parameter from must not be after to, or now');
   const minutes = Math.round((toMs - fromMs) / MINUTE_MS);
   const [, bucketMinutes] = BUCKET_MINUTES.find(([longest]) => minutes <= longest)!;
@@ -90,21 +109,23 @@ export function accessOf({ access }: Edge): Access {
   return access ?? { tenant: DEFAULT_TENANT };
 }
 
-/** Reads `queue`; empty if it is absent. Throws `forbidden` without a grant for it. */
-export function readQueueName(edge: Edge, query: QueryReader): string {
-  const queue = query.text('queue') ?? '';
+/** Returns `queue`, or an empty name. Throws `forbidden` without a grant for it. */
+export function grantedQueue(edge: Edge, queue = ''): string {
   if (queue === '' || isGranted(edge.access?.grants, queue)) return queue;
   throw new BrokerError('forbidden', notGranted(queue).message);
 }
 
-/** Reads `queue`, `namespace` and `task`. Throws as {@link readQueueName}. */
-export function readSelection(edge: Edge, query: QueryReader): QueueSelection {
-  const queue = readQueueName(edge, query);
+/** Throws as {@link grantedQueue}. */
+export function selectionOf({
+  edge,
+  query,
+}: Call<unknown, Values<typeof SELECTION_QUERY>>): QueueSelection {
+  const { queue, namespace = '', task = '' } = query;
   return {
     access: accessOf(edge),
-    ...(queue === '' ? {} : { queue }),
-    namespace: query.text('namespace') ?? '',
-    task: query.text('task') ?? '',
+    ...(queue && { queue: grantedQueue(edge, queue) }),
+    namespace,
+    task,
   };
 }
 

@@ -2,9 +2,6 @@
 
 import { COUNT, readOverview } from '@queen-ts/engine';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
 import type {
   ProcessCounter,
   ProcessGauge,
@@ -13,22 +10,36 @@ import type {
 import type { MergedBucket } from '../../monitoring/history/merge.ts';
 import { ALL } from '../../monitoring/history/queue-history.ts';
 import type { Reports } from '../../monitoring/monitor.ts';
+import { parameter } from '../contract/index.ts';
+import type { Call, Shown, Values } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import { reserveResponse } from '../tenancy/within-shares.ts';
 import {
   accessOf,
   gatherHistory,
   instant,
-  readTimeRange,
+  RANGE_QUERY,
   recordedPart,
   rounded,
   secondsOf,
   showRange,
+  timeRangeOf,
 } from './history-query.ts';
 import type { TimeRange } from './history-query.ts';
-import { reserveResponse } from '../tenancy/within-shares.ts';
 import { showLag } from './queue-series.ts';
+import type { SystemMetrics, WorkerMetrics, WorkerRow } from './schemas.ts';
 
 /** About what one member's bucket takes in a response. */
 const POINT_BYTES = 1024;
+
+/** A range, and the members whose history is shown. */
+export const WORKER_QUERY = {
+  ...RANGE_QUERY,
+  hostname: parameter.filter('Only members on this host.'),
+  workerId: parameter.integer('Only this node id.'),
+};
+
+type WorkerCall = Call<unknown, Values<typeof WORKER_QUERY>>;
 
 /** The process history of one member. */
 export type Worker = Reports['process']['report'] & { readonly nodeId: number };
@@ -57,7 +68,9 @@ export function averageOf(points: readonly ProcessPoint[], name: ProcessGauge): 
 }
 
 /** The event loop lag of points. */
-export function showEventLoop(points: readonly ProcessPoint[]): object {
+export function showEventLoop(
+  points: readonly ProcessPoint[],
+): Record<'avgEventLoopLagMs' | 'maxEventLoopLagMs', number | null> {
   const maxima = points.map(({ gauges }) => gauges.eventLoopLagMs.max);
   return {
     avgEventLoopLagMs: averageOf(points, 'eventLoopLagMs'),
@@ -66,7 +79,7 @@ export function showEventLoop(points: readonly ProcessPoint[]): object {
 }
 
 /** One worker over the whole range. The fields of a database pool are null, as in Queen MQ 2. */
-export function showWorker({ hostname, nodeId, points }: Worker): object {
+export function showWorker({ hostname, nodeId, points }: Worker): Shown<typeof WorkerRow> {
   return {
     hostname,
     workerId: nodeId,
@@ -84,10 +97,9 @@ export function sum<T>(items: readonly T[], valueOf: (item: T) => number): numbe
 }
 
 /** Shows CPU, memory and log figures of each member. */
-export async function showSystemMetrics(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const range = readTimeRange(edge, query);
-  const { workers, nodesMissing } = await gatherSelected(edge, exchange, range);
+export async function showSystemMetrics(call: WorkerCall): Promise<Shown<typeof SystemMetrics>> {
+  const range = timeRangeOf(call);
+  const { workers, nodesMissing } = await gatherSelected(call, range);
   const replicas = workers.map(({ hostname, port, nodeId, points }) => ({
     hostname,
     port,
@@ -96,16 +108,15 @@ export async function showSystemMetrics(edge: Edge, exchange: Exchange): Promise
   }));
   const pointCount = sum(workers, ({ points }) => points.length);
   const replicaCount = replicas.length;
-  return json({ ...showRange(range), replicaCount, replicas, pointCount, nodesMissing });
+  return { ...showRange(range), replicaCount, replicas, pointCount, nodesMissing };
 }
 
 /** Shows the requests that the selected members received, with the lag of the caller's queues. */
-export async function showWorkerMetrics(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const range = readTimeRange(edge, query);
+export async function showWorkerMetrics(call: WorkerCall): Promise<Shown<typeof WorkerMetrics>> {
+  const [{ edge }, range] = [call, timeRangeOf(call)];
   const selection = { access: accessOf(edge), namespace: '', task: '' };
   const [{ workers, nodesMissing }, whole, byQueue, overview] = await Promise.all([
-    gatherSelected(edge, exchange, range),
+    gatherSelected(call, range),
     gatherHistory(edge, range, { ...selection, isByQueue: false }),
     gatherHistory(edge, range, { ...selection, isByQueue: true }),
     readState(edge, (view) => readOverview(view)),
@@ -119,7 +130,7 @@ export async function showWorkerMetrics(edge: Edge, exchange: Exchange): Promise
   }));
   const count = (column: number): number =>
     sum(whole.buckets, (bucket) => bucket.activity(ALL)?.[column] ?? 0);
-  return json({
+  return {
     ...showRange(range),
     pointCount: timeSeries.length,
     timeSeries,
@@ -138,13 +149,14 @@ export async function showWorkerMetrics(edge: Edge, exchange: Exchange): Promise
       pendingMessages: overview.messages.pending,
     },
     nodesMissing,
-  });
+  };
 }
 
-async function gatherSelected(edge: Edge, exchange: Exchange, range: TimeRange): Promise<Workers> {
-  const query = queryOf(exchange);
-  const hostname = query.text('hostname') ?? '';
-  const workerId = query.int32('workerId');
+async function gatherSelected(
+  { edge, exchange, query }: WorkerCall,
+  range: TimeRange,
+): Promise<Workers> {
+  const { hostname = '', workerId } = query;
   const { fromMs, toMs, bucketMs } = recordedPart(range);
   const pointCount = edge.admin.view().members.length * Math.ceil((toMs - fromMs + 1) / bucketMs);
   await reserveResponse(edge, exchange, pointCount * POINT_BYTES);
@@ -160,8 +172,8 @@ function totalOf(points: readonly ProcessPoint[], name: ProcessCounter): number 
   return sum(points, ({ counters }) => counters[name]);
 }
 
-function systemPoint({ startMs, samples, gauges }: ProcessPoint): object {
-  const show = (name: ProcessGauge): object => {
+function systemPoint({ startMs, samples, gauges }: ProcessPoint) {
+  const show = (name: ProcessGauge) => {
     const { sum: total, min, max, last } = gauges[name];
     return {
       avg: rounded(total / samples),
@@ -186,7 +198,7 @@ function systemPoint({ startMs, samples, gauges }: ProcessPoint): object {
   };
 }
 
-function workerPoint(points: readonly ProcessPoint[], seconds: number): object {
+function workerPoint(points: readonly ProcessPoint[], seconds: number) {
   const total = (name: ProcessCounter): number => totalOf(points, name);
   return {
     pushRequests: total('pushRequests'),
@@ -203,7 +215,7 @@ function workerPoint(points: readonly ProcessPoint[], seconds: number): object {
   };
 }
 
-function queuePoint(bucket: MergedBucket | undefined): object {
+function queuePoint(bucket: MergedBucket | undefined) {
   const counts = bucket?.activity(ALL);
   return {
     ...showLag(bucket?.backlog(ALL)),
@@ -214,7 +226,7 @@ function queuePoint(bucket: MergedBucket | undefined): object {
   };
 }
 
-function queueLags(buckets: readonly MergedBucket[]): object[] {
+function queueLags(buckets: readonly MergedBucket[]) {
   const names = [...new Set(buckets.flatMap((bucket) => bucket.names))].sort();
   return names.map((queueName) => {
     const backlogs = buckets.flatMap((bucket) => bucket.backlog(queueName) ?? []);

@@ -1,54 +1,53 @@
 // Queen MQ's series by queue and bucket: operations and lag.
 
 import { COUNT } from '@queen-ts/engine';
-import type { Edge } from '../../edge.ts';
-import { queryOf } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
+import type { z } from 'zod';
+import { pacedJson, rows } from '../../http/response/paced-json.ts';
+import type { Rendered } from '../../http/response/paced-json.ts';
 import { largeBodyBytesOf, sized } from '../../http/response/responses.ts';
 import type { Backlog, MergedBucket } from '../../monitoring/history/merge.ts';
+import type { Shown } from '../contract/index.ts';
 import {
   gatherHistory,
   instant,
-  readSelection,
-  readTimeRange,
   rounded,
   secondsOf,
+  selectionOf,
   showRange,
+  timeRangeOf,
 } from './history-query.ts';
-import type { ClusterHistory, TimeRange } from './history-query.ts';
+import type { ClusterHistory, HistoryCall, TimeRange } from './history-query.ts';
+import type { QueueLag, QueueOps } from './schemas.ts';
 
 type Cell = readonly [bucket: MergedBucket, queue: string];
 
 /** Shows what was done in each queue and bucket, oldest first. */
-export async function showQueueOps(edge: Edge, exchange: Exchange): Promise<Response> {
-  const { range, history, cells } = await gatherCells(edge, exchange);
-  const series = arrayPieces(cells, (cell) => opsRow(cell, range));
-  return pacedJson(
-    edge.clock,
-    objectPieces([
-      ...Object.entries(showRange(range)),
-      ['series', new Pieces(series)],
-      ['queues', [...new Set(cells.map(([, queue]) => queue))].sort()],
-      ['complete', history.complete],
-      ['nodesMissing', history.nodesMissing],
-    ]),
-  );
+export async function showQueueOps(call: HistoryCall): Promise<Shown<typeof QueueOps>> {
+  const { range, history, cells } = await gatherCells(call);
+  const queues = [...new Set(cells.map(([, queue]) => queue))].sort();
+  const { complete, nodesMissing } = history;
+  return {
+    ...showRange(range),
+    series: rows(cells, (cell) => opsRow(cell, range)),
+    queues,
+    complete,
+    nodesMissing,
+  };
 }
 
 /** Shows the lag of each queue and bucket, newest first. The body is an array, so a header tells of gaps. */
-export async function showQueueLag(edge: Edge, exchange: Exchange): Promise<Response> {
-  const { range, history, cells } = await gatherCells(edge, exchange);
+export async function showQueueLag(call: HistoryCall): Promise<Response> {
+  const { range, history, cells } = await gatherCells(call);
   const { bucketMinutes } = showRange(range);
   const newestFirst = cells.toSorted(([a], [b]) => b.startMs - a.startMs);
-  const rows = arrayPieces(newestFirst, ([bucket, queueName]) => ({
+  const lags: Rendered<Shown<typeof QueueLag>> = rows(newestFirst, ([bucket, queueName]) => ({
     queueName,
     popCount: bucket.activity(queueName)?.[COUNT.POPPED] ?? null,
     ...showLag(bucket.backlog(queueName)),
     bucketMinutes,
     bucketTime: instant(bucket.startMs),
   }));
-  const response = await pacedJson(edge.clock, rows);
+  const response = await pacedJson(call.edge.clock, lags);
   if (history.complete) return response;
   const headers = new Headers(response.headers);
   headers.set('Queen-Incomplete', 'true');
@@ -65,20 +64,20 @@ export function showLag(backlog: Backlog | undefined): {
 }
 
 async function gatherCells(
-  edge: Edge,
-  exchange: Exchange,
+  call: HistoryCall,
 ): Promise<{ range: TimeRange; history: ClusterHistory; cells: Cell[] }> {
-  const query = queryOf(exchange);
-  const selection = readSelection(edge, query);
-  const range = readTimeRange(edge, query);
-  const history = await gatherHistory(edge, range, { ...selection, isByQueue: true });
+  const [selection, range] = [selectionOf(call), timeRangeOf(call)];
+  const history = await gatherHistory(call.edge, range, { ...selection, isByQueue: true });
   const cells = history.buckets.flatMap((bucket) =>
     bucket.names.map((name): Cell => [bucket, name]),
   );
   return { range, history, cells };
 }
 
-function opsRow([bucket, queueName]: Cell, range: TimeRange): object {
+function opsRow(
+  [bucket, queueName]: Cell,
+  range: TimeRange,
+): z.infer<typeof QueueOps>['series'][number] {
   const counts = bucket.activity(queueName);
   const backlog = bucket.backlog(queueName);
   const seconds = secondsOf(bucket.startMs, range);

@@ -2,12 +2,7 @@
 
 import { COUNT } from '@queen-ts/engine';
 import { QueryError } from '@queen-ts/protocol';
-import type { QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { queryPage } from '../../http/request/query-parameters.ts';
 import type { ConsumerQuery, ConsumerRow } from '../../monitoring/consumer-report.ts';
 import { ACTIVITY_LAYOUT } from '../../monitoring/history/columns.ts';
 import type { Backlog, MergedBucket } from '../../monitoring/history/merge.ts';
@@ -16,34 +11,49 @@ import { COARSE, combine, FINE, floorTo, zeros } from '../../monitoring/history/
 import type { Row } from '../../monitoring/history/timeline.ts';
 import { isUnavailable } from '../../monitoring/monitor.ts';
 import type { Reports } from '../../monitoring/monitor.ts';
+import { parameter } from '../contract/index.ts';
+import type { Call, Parameter, Shown, Values } from '../contract/index.ts';
 import {
   accessOf,
   gatherHistory,
+  grantedQueue,
   instant,
-  readQueueName,
-  readSelection,
   rounded,
   secondsOf,
+  SELECTION_QUERY,
+  selectionOf,
   wallMs,
 } from './history-query.ts';
 import type { TimeRange } from './history-query.ts';
+import type { ConsumerList, History, QueueRates } from './schemas.ts';
 
 /** How far back each resolution reaches, in seconds. */
 export const FINE_SECONDS = 900;
 export const COARSE_SECONDS = 21_600;
 
-/** The page of the consumers route. */
-export const CONSUMER_PAGE = { limitDefault: 100, limitMax: 1000 } as const;
-
 /** A group with a backlog has no consumer once nothing has popped for this long. */
 const NO_CONSUMER_MS = 60_000;
 
+type RecentQuery = Values<ReturnType<typeof recentQuery>>;
+
+/** The groups to list. */
+export const CONSUMER_QUERY = {
+  queue: parameter.text('Only groups of this queue.'),
+  group: parameter.text('Only this group.'),
+  search: parameter.text('Part of the group’s or the queue’s name, in any case.'),
+  ...parameter.page(100, 1000),
+};
+
 /** Shows evenly spaced points for all selected queues together. */
-export async function showHistory(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const selection = readSelection(edge, query);
-  const seconds = readRangeSeconds(query, FINE_SECONDS, COARSE_SECONDS);
-  const range = rangeUpToNow(edge, seconds, readStepMs(query, seconds));
+export async function showHistory(
+  call: Call<unknown, RecentQuery & { stepSeconds: number | undefined }>,
+): Promise<Shown<typeof History>> {
+  const {
+    edge,
+    query: { rangeSeconds, stepSeconds },
+  } = call;
+  const selection = selectionOf(call);
+  const range = rangeUpToNow(edge, rangeSeconds, stepMsOf(stepSeconds, rangeSeconds));
   const { buckets, ...state } = await gatherHistory(edge, range, {
     ...selection,
     isByQueue: false,
@@ -59,14 +69,14 @@ export async function showHistory(edge: Edge, exchange: Exchange): Promise<Respo
       ...showBacklog(bucket?.backlog(ALL)),
     });
   }
-  return json({ stepSeconds: range.bucketMs / 1000, ...state, points });
+  return { stepSeconds: range.bucketMs / 1000, ...state, points };
 }
 
 /** Shows the average rates of each queue, and how its backlog changed. */
-export async function showQueueRates(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const selection = readSelection(edge, query);
-  const rangeSeconds = readRangeSeconds(query, 60, FINE_SECONDS);
+export async function showQueueRates(
+  call: Call<unknown, RecentQuery>,
+): Promise<Shown<typeof QueueRates>> {
+  const [{ edge }, { rangeSeconds }, selection] = [call, call.query, selectionOf(call)];
   const range = rangeUpToNow(edge, rangeSeconds, FINE.stepMs);
   const { buckets, ...state } = await gatherHistory(edge, range, { ...selection, isByQueue: true });
   const names = new Set(buckets.flatMap((bucket) => bucket.names));
@@ -74,18 +84,20 @@ export async function showQueueRates(edge: Edge, exchange: Exchange): Promise<Re
   const load = (it: (typeof queues)[number]): number =>
     (it.pushPerSecond ?? 0) + (it.popPerSecond ?? 0);
   queues.sort((a, b) => load(b) - load(a) || (b.pending ?? 0) - (a.pending ?? 0));
-  return json({ rangeSeconds, ...state, queues });
+  return { rangeSeconds, ...state, queues };
 }
 
 /** Lists groups with their backlog and their consumers, as the leader sees them. */
-export async function listConsumers(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
+export async function listConsumers({
+  edge,
+  query,
+}: Call<unknown, Values<typeof CONSUMER_QUERY>>): Promise<Shown<typeof ConsumerList>> {
   const { total, rows, leadingMs } = await askLeader(edge, {
+    ...query,
     access: accessOf(edge),
-    queue: readQueueName(edge, query),
-    group: query.text('group') ?? '',
-    search: query.text('search') ?? '',
-    ...queryPage(query, CONSUMER_PAGE),
+    queue: grantedQueue(edge, query.queue),
+    group: query.group ?? '',
+    search: query.search ?? '',
   });
   const nowMs = wallMs(edge);
   const groups = rows.map((row) => {
@@ -105,7 +117,7 @@ export async function listConsumers(edge: Edge, exchange: Exchange): Promise<Res
     };
   });
   const observedSeconds = leadingMs === null ? null : Math.floor(leadingMs / 1000);
-  return json({ total, observedSeconds, groups });
+  return { total, observedSeconds, groups };
 }
 
 /** Without a leader, the backlog comes from this node's state. */
@@ -189,15 +201,28 @@ function rangeUpToNow(edge: Edge, seconds: number, bucketMs: number): TimeRange 
   return { fromMs, toMs: nowMs, bucketMs, nowMs };
 }
 
-function readRangeSeconds(query: QueryReader, fallback: number, max: number): number {
-  const seconds = query.int32('rangeSeconds') ?? fallback;
-  if (seconds >= 5 && seconds <= max) return seconds;
-  throw new QueryError(`query parameter rangeSeconds must be from 5 to ${max}, not ${seconds}`);
+/** The selected queues, and how far to look back. */
+export function recentQuery(
+  byDefault: number,
+  max: number,
+): typeof SELECTION_QUERY & { rangeSeconds: Parameter<number> } {
+  const sent = parameter.withDefault(
+    byDefault,
+    parameter.bounded(
+      { minimum: 5, maximum: max },
+      parameter.integer('How far to look back from now.'),
+    ),
+  );
+  const rangeSeconds = parameter.mapped(sent, (seconds) => {
+    if (seconds >= 5 && seconds <= max) return seconds;
+    throw new QueryError(`query parameter rangeSeconds must be from 5 to ${max}, not ${seconds}`);
+  });
+  return { ...SELECTION_QUERY, rangeSeconds };
 }
 
-function readStepMs(query: QueryReader, rangeSeconds: number): number {
+function stepMsOf(asked: number | undefined, rangeSeconds: number): number {
   const unit = (rangeSeconds <= FINE_SECONDS ? FINE : COARSE).stepMs / 1000;
-  const seconds = query.int32('stepSeconds') ?? unit;
+  const seconds = asked ?? unit;
   if (seconds >= unit && seconds <= 3600 && seconds % unit === 0) return seconds * 1000;
   throw new QueryError(
     `query parameter stepSeconds must be a multiple of ${unit} up to 3600 for a range of ${rangeSeconds} seconds, not ${seconds}`,

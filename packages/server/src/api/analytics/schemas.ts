@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count, Microseconds, Milliseconds } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** An average or a rate. */
 export const Amount = z.number().min(0);
@@ -180,7 +179,7 @@ export const DlqSignatures = z
   })
   .describe('The newest dead letters of a queue, grouped by error.');
 
-const GaugeRange = z.object({ avg: Amount, min: Amount, max: Amount, last: Amount });
+export const GaugeRange = z.object({ avg: Amount, min: Amount, max: Amount, last: Amount });
 
 /** Process figures by member and bucket. */
 export const SystemMetrics = z
@@ -269,19 +268,3 @@ export const WorkerMetrics = z
     nodesMissing: NodesMissing,
   })
   .describe('The requests that the members received, by bucket, newest first.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: {
-    History,
-    QueueRates,
-    ConsumerList,
-    QueueOps,
-    QueueLag,
-    DlqSignatures,
-    GaugeRange,
-    SystemMetrics,
-    WorkerRow,
-    WorkerMetrics,
-  },
-};

@@ -6,49 +6,63 @@ import { hash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
-import { NO_STORE } from '../../http/response/responses.ts';
-import { queryOf } from '../control.ts';
 import { socketSides } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { VERSION } from '../../system/version.ts';
 import { principalOf } from '../../http/request/principal.ts';
-import type { Handler } from '../route.ts';
+import { NO_STORE } from '../../http/response/responses.ts';
+import { IncrementEncoder } from '../../node/increment.ts';
+import { VERSION } from '../../system/version.ts';
+import { parameter } from '../contract/index.ts';
+import type { Call, Values } from '../contract/index.ts';
 import { BackupStream } from './backup-stream.ts';
 import { DEFAULT_HOLD, holdOf } from './holds.ts';
-import { IncrementEncoder } from '../../node/increment.ts';
 
 /** Content type of a backup. */
 export const BACKUP_TYPE = 'application/octet-stream';
 
-/** Bounds of the rate. At the minimum a piece still leaves every two seconds. */
-export const BYTES_PER_SECOND = { min: 65_536, fallback: 67_108_864 } as const;
+export const BACKUP_HEADERS = { ...NO_STORE, 'Content-Type': BACKUP_TYPE };
 
-export function backupHandler(edge: Edge): Handler {
-  return async (exchange) => {
-    const open = backupOpener(edge, exchange);
-    const typed = { ...NO_STORE, 'Content-Type': BACKUP_TYPE };
-    if (exchange.req.method === 'HEAD') return new Response(null, { headers: typed });
-    const { body, startedAt } = await open(socketSides(exchange)?.outgoing);
-    const headers = {
-      ...typed,
-      'Content-Disposition': `attachment; filename="queen-${startedAt.replaceAll(/[-:]|\.\d+/g, '')}.backup"`,
-    };
-    return new Response(body, { headers });
-  };
+const BYTES_PER_SECOND_MIN = 65_536;
+
+/** The rate of a backup. At the minimum a piece still leaves every two seconds. */
+export const RATE = {
+  bytesPerSecond: parameter.mapped(
+    parameter.withDefault(
+      67_108_864,
+      parameter.bounded(
+        { minimum: BYTES_PER_SECOND_MIN },
+        parameter.unsigned('Upper limit for the rate of the stream.'),
+      ),
+    ),
+    (rate, name) => {
+      if (rate >= BYTES_PER_SECOND_MIN) return rate;
+      throw new QueryError(`query parameter ${name} must be at least ${BYTES_PER_SECOND_MIN}`);
+    },
+  ),
+};
+
+type BackupCall = Call<unknown, Values<typeof RATE>>;
+
+export async function sendBackup(call: BackupCall): Promise<Response> {
+  const open = backupOpener(call);
+  if (call.exchange.req.method === 'HEAD') return new Response(null, { headers: BACKUP_HEADERS });
+  const { body, startedAt } = await open(socketSides(call.exchange)?.outgoing);
+  const name = `queen-${startedAt.replaceAll(/[-:]|\.\d+/g, '')}.backup`;
+  const headers = { ...BACKUP_HEADERS, 'Content-Disposition': `attachment; filename="${name}"` };
+  return new Response(body, { headers });
 }
 
 /** Checks a request, and returns a function that opens its backup. With `outgoing`, the backup ends with that response. */
-export function backupOpener(
-  edge: Edge,
-  exchange: Exchange,
-): (outgoing?: ServerResponse) => Promise<{ body: ReadableStream<Uint8Array>; startedAt: string }> {
+export function backupOpener({
+  edge,
+  exchange,
+  query: { bytesPerSecond },
+}: BackupCall): (
+  outgoing?: ServerResponse,
+) => Promise<{ body: ReadableStream<Uint8Array>; startedAt: string }> {
   refuseTenants(exchange);
   refuseStandby(edge);
-  const { min, fallback } = BYTES_PER_SECOND;
-  const bytesPerSecond = queryOf(exchange).unsigned('bytesPerSecond') ?? fallback;
-  if (bytesPerSecond < min) {
-    throw new QueryError(`query parameter bytesPerSecond must be at least ${min}`);
-  }
+
   const { backups, clock, log } = edge;
   if (backups === undefined) throw inMemory();
   return async (outgoing) => {
@@ -79,30 +93,25 @@ export function backupOpener(
   };
 }
 
-export function incrementHandler(edge: Edge): Handler {
-  return async (exchange) => {
-    refuseTenants(exchange);
-    refuseStandby(edge);
-    const query = queryOf(exchange);
-    const [afterIndex, storedUntilMs] = [
-      query.unsigned('after') ?? 0,
-      query.unsigned('storedUntil'),
-    ];
-    const { increments } = edge;
-    if (increments === undefined) throw inMemory();
-    const encoder = new IncrementEncoder();
-    const hold = holdOf(exchange) ?? DEFAULT_HOLD;
-    const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
-    const header = await increments.read({ afterIndex, hold, deadlineUs }, encoder.add);
-    if (storedUntilMs !== undefined) increments.storedUntilMs = storedUntilMs;
-    return new Response(await encoder.finish(header), {
-      headers: { ...NO_STORE, 'Content-Type': BACKUP_TYPE },
-    });
-  };
+export async function sendIncrement({
+  edge,
+  exchange,
+  query,
+}: Call<unknown, { after: number; storedUntil: number | undefined }>): Promise<Response> {
+  refuseTenants(exchange);
+  refuseStandby(edge);
+  const { increments } = edge;
+  if (increments === undefined) throw inMemory();
+  const encoder = new IncrementEncoder();
+  const hold = holdOf(exchange) ?? DEFAULT_HOLD;
+  const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
+  const header = await increments.read({ afterIndex: query.after, hold, deadlineUs }, encoder.add);
+  if (query.storedUntil !== undefined) increments.storedUntilMs = query.storedUntil;
+  return new Response(await encoder.finish(header), { headers: BACKUP_HEADERS });
 }
 
 /** Access control refuses a tenant's token, but not a tenant that a proxy names in a header. */
-export function refuseTenants(exchange: Parameters<Handler>[0]): void {
+export function refuseTenants(exchange: Exchange): void {
   if (principalOf(exchange).tenant === DEFAULT_TENANT) return;
   throw new BrokerError('forbidden', 'a backup holds all tenants: request it without a tenant');
 }

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const LogHold = z.object({
   name: z.string(),
@@ -20,5 +19,3 @@ export const LogHoldList = z
 export const RemovedLogHold = z
   .object({ name: z.string(), removed: z.boolean() })
   .describe('Whether the log had a hold of this name.');
-
-export const SCHEMAS: NamedSchemas = { requests: {}, responses: { LogHoldList, RemovedLogHold } };

@@ -2,19 +2,21 @@
 // isolation.
 
 import type { MemberView, NodeId, NodeView } from '@queen-ts/cluster';
+import type { z } from 'zod';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
 import { stateOf } from '../../metrics/raft-view.ts';
+import type { Shown } from '../contract/index.ts';
+import type { Node, RaftLivenessAnswer, RaftMembersAnswer, RaftStatusAnswer } from './schemas.ts';
 
 /** The timeout for fetching another member's view. */
 const VIEW_MS_MAX = 2000;
 
 /** Shows this node's Raft state. */
-export function status({ admin }: Edge): Response {
+export function status({ admin }: Edge): Shown<typeof RaftStatusAnswer> {
   const view = admin.view();
   const votersCount = view.members.filter(({ role }) => role === 'voter').length;
-  return json({
+  return {
     ...showNode(view, view),
     replication: showReplication(view),
     engine: 'raft',
@@ -23,11 +25,11 @@ export function status({ admin }: Edge): Response {
     self: view.nodeId,
     voters: votersCount,
     singleNode: view.members.length === 1,
-  });
+  };
 }
 
 /** Collects the Raft state of every member. */
-export async function members(edge: Edge): Promise<Response> {
+export async function raftMembers(edge: Edge): Promise<Shown<typeof RaftMembersAnswer>> {
   const { admin } = edge;
   const view = admin.view();
   const deadlineUs = deadlineIn(edge, VIEW_MS_MAX);
@@ -43,7 +45,7 @@ export async function members(edge: Edge): Promise<Response> {
   // Only the leader knows how far the others are.
   const leader = asked.find((other) => !(other instanceof Error) && other.role === 'leader');
   const seen = leader === undefined || leader instanceof Error ? view : leader;
-  return json({
+  return {
     engine: 'raft',
     clusterId: view.clusterId,
     clusterVersion: view.clusterVersion,
@@ -56,13 +58,13 @@ export async function members(edge: Edge): Promise<Response> {
       const node = other instanceof Error ? showUnreachable(member, other) : showNode(other, view);
       return { ...node, ...showProgress(seen, member.nodeId) };
     }),
-  });
+  };
 }
 
 /** Shows when each member was last heard from. */
-export function liveness({ admin }: Edge): Response {
+export function liveness({ admin }: Edge): Shown<typeof RaftLivenessAnswer> {
   const view = admin.view();
-  return json({
+  return {
     engine: 'raft',
     nodeId: view.nodeId,
     leaderId: view.leaderId,
@@ -84,11 +86,11 @@ export function liveness({ admin }: Edge): Response {
       matchIndex: member.matchIndex,
       local: member.nodeId === view.nodeId,
     })),
-  });
+  };
 }
 
 /** Renders a node's own view. `here` is the view of the responding node. */
-function showNode(view: NodeView, here: NodeView): object {
+function showNode(view: NodeView, here: NodeView): z.infer<typeof Node> {
   const own = view.members.find(({ nodeId }) => nodeId === view.nodeId);
   const place = own ?? here.members.find(({ nodeId }) => nodeId === view.nodeId);
   return {
@@ -116,7 +118,7 @@ function showNode(view: NodeView, here: NodeView): object {
   };
 }
 
-function showUnreachable(member: MemberView, error: Error): object {
+function showUnreachable(member: MemberView, error: Error): z.infer<typeof Node> {
   return {
     nodeId: member.nodeId,
     role: member.role,
@@ -131,7 +133,10 @@ function showUnreachable(member: MemberView, error: Error): object {
   };
 }
 
-function showProgress(seen: NodeView, nodeId: number): object {
+function showProgress(
+  seen: NodeView,
+  nodeId: number,
+): Record<'matchIndex' | 'heartbeatAgeMs' | 'lagEntries', number | null> {
   const member = seen.members.find((other) => other.nodeId === nodeId);
   const matchIndex = member?.matchIndex ?? null;
   return {
@@ -141,7 +146,7 @@ function showProgress(seen: NodeView, nodeId: number): object {
   };
 }
 
-function showReplication(view: NodeView): object[] | null {
+function showReplication(view: NodeView): z.infer<typeof RaftStatusAnswer>['replication'] {
   if (view.role !== 'leader') return null;
   return view.members
     .filter(({ nodeId }) => nodeId !== view.nodeId)

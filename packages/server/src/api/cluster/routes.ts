@@ -1,49 +1,31 @@
 // The cluster itself: its members and who leads.
 
-import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../../http/operation.ts';
-import type { ResponseShape, QueryParameter } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import {
-  addLearner,
-  changeHandler,
-  getMembership,
-  promote,
-  removeMember,
-  setVoters,
-  transferHandler,
-} from './membership.ts';
-import { liveness, members, status } from './raft-views.ts';
-import { resetClock } from './reset-clock.ts';
-import {
-  ChangedMembership,
-  ChangeRefusal,
-  ClockRefusal,
-  ClockReset,
-  LearnerBody,
-  MembershipAnswer,
-  PromoteBody,
-  RaftLivenessAnswer,
-  RaftMembersAnswer,
-  RaftStatusAnswer,
-  TransferAnswer,
-  TransferBody,
-  VotersBody,
-  SCHEMAS,
-} from './schemas.ts';
+import { formatTimestampMs } from '@queen-ts/base';
+import { parsePlace, placeText } from '@queen-ts/cluster';
+import type { NodeId } from '@queen-ts/cluster';
+import { BrokerError } from '@queen-ts/protocol';
+import { SET_CLOCK_TIMEOUT_MS } from '../../node/clock/clock-watch.ts';
+import { agreedDateUs } from '../../node/clock/member-clocks.ts';
+import { feature, mayTake, parameter, Reply, returns, route, takes } from '../contract/index.ts';
+import { submitCommand } from '../control.ts';
+import { change, memberId, membershipOf, refusable, transfer } from './membership.ts';
+import { liveness, raftMembers, status } from './raft-views.ts';
+import * as schemas from './schemas.ts';
 
-const PATH = '/api/v1/system/raft/membership';
-
-const TIMEOUT: QueryParameter = {
-  name: 'timeoutMs',
-  description: 'How long to wait for the change to be committed.',
-  schema: { type: 'integer', minimum: 1, maximum: 120_000, default: 30_000 },
+const TIMEOUT = {
+  timeoutMs: parameter.mapped(
+    parameter.withDefault(
+      30_000,
+      parameter.bounded(
+        { minimum: 1, maximum: 120_000 },
+        parameter.integer('How long to wait for the change to be committed.'),
+      ),
+    ),
+    (ms) => Math.min(Math.max(1, ms), 120_000),
+  ),
 };
 
-const FORCE: QueryParameter = {
-  name: 'force',
-  description: 'Skip the check that learners have caught up.',
-  schema: { type: 'boolean', default: false },
-};
+const FORCE = { force: parameter.flag('Skip the check that learners have caught up.') };
 
 const MEMBERSHIP = {
   nodeId: 1,
@@ -103,195 +85,188 @@ const NODE = {
   error: null,
 };
 
-const CHANGED: ResponseShape = {
-  description: 'The change is committed, or was already in effect.',
-  schema: ChangedMembership,
-  example: { ok: true, membership: MEMBERSHIP },
-};
+const CHANGED = returns(
+  schemas.ChangedMembership,
+  { ok: true, membership: MEMBERSHIP },
+  'The change is committed, or was already in effect.',
+);
 
-const REFUSED: ResponseShape = {
-  description: 'Rejected; `code` gives the reason. Earlier steps of the change remain in effect.',
-  schema: ChangeRefusal,
-  example: { error: 'node 4: the learner has not caught up', code: 'learner_behind' },
-};
+const REFUSED = returns(
+  schemas.ChangeRefusal,
+  { error: 'node 4: the learner has not caught up', code: 'learner_behind' },
+  'Rejected; `code` gives the reason. Earlier steps of the change remain in effect.',
+);
 
-const LATE: ResponseShape = {
-  description: 'The change was not committed before the timeout. It may still commit.',
-  schema: ChangeRefusal,
-  example: { error: 'the outcome is unknown: the leader changed', code: 'timeout' },
-};
+const LATE = returns(
+  schemas.ChangeRefusal,
+  { error: 'the outcome is unknown: the leader changed', code: 'timeout' },
+  'The change was not committed before the timeout. It may still commit.',
+);
 
 const CHANGE = {
-  section: 'Cluster',
-  responses: { 200: CHANGED, 400: BAD_QUERY, 409: REFUSED, 504: LATE },
-  errors: WRITE_ERRORS,
-} as const satisfies Partial<RouteRecord>;
+  role: 'admin',
+  servesWithoutLeader: true,
+  takesIdempotencyKey: false,
+  responses: { 200: CHANGED, 409: REFUSED, 504: LATE },
+} as const;
 
-const VIEW = { method: 'GET', section: 'Cluster', errors: READ_ERRORS } as const;
+const DISAGREEMENT = {
+  error:
+    'no majority of the voters responds with clocks within a minute of each other: start the voters, correct their clocks and try again',
+  code: 'clocks_disagree',
+} as const;
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    ...VIEW,
-    path: PATH,
-    role: 'admin',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+export const CLUSTER_API = feature({ section: 'Cluster', scope: 'cluster', schemas }, [
+  route({
+    on: 'GET /api/v1/system/raft/membership',
     id: 'showMembership',
+    role: 'admin',
+    servesWithoutLeader: true,
     summary: 'Shows the members as the leader sees them.',
     responses: {
-      200: {
-        description: 'The membership. A node that cannot reach the leader returns its own view.',
-        schema: MembershipAnswer,
-        example: { engine: 'raft', membership: MEMBERSHIP },
-      },
+      200: returns(
+        schemas.MembershipAnswer,
+        { engine: 'raft', membership: MEMBERSHIP },
+        'The membership. A node that cannot reach the leader returns its own view.',
+      ),
     },
-    handler: (edge) => () => getMembership(edge),
-  },
-  {
+    handle: async ({ edge }) => ({ engine: 'raft', membership: await membershipOf(edge) }),
+  }),
+  route({
     ...CHANGE,
-    method: 'POST',
-    path: `${PATH}/learners`,
-    role: 'admin',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    on: 'POST /api/v1/system/raft/membership/learners',
     id: 'addLearner',
     summary: 'Adds a learner: a node that replicates the log but does not vote.',
-    query: [TIMEOUT],
-    body: {
-      schema: LearnerBody,
-      isRequired: true,
-      examples: { 'a fourth node': { id: 4, raft: 'queen-3:7400', http: 'queen-3:6632' } },
-    },
-    handler: (edge) => changeHandler(edge, addLearner),
-  },
-  {
+    query: TIMEOUT,
+    body: takes(schemas.LearnerBody, {
+      'a fourth node': { id: 4, raft: 'queen-3:7400', http: 'queen-3:6632' },
+    }),
+    handle: (call) =>
+      change(call, (changer) => {
+        const { id, nodeId, raft, http } = call.body;
+        if (parsePlace(placeText({ raft, http })) === undefined)
+          throw new BrokerError(
+            'bad_request',
+            'raft and http must be addresses like "10.0.0.4:6633"',
+          );
+        return changer.addLearner((id ?? nodeId) as NodeId, { raft, http });
+      }),
+  }),
+  route({
     ...CHANGE,
-    method: 'POST',
-    path: `${PATH}/promote`,
-    role: 'admin',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    on: 'POST /api/v1/system/raft/membership/promote',
     id: 'promote',
     summary: 'Promotes learners that have caught up to voters.',
-    query: [TIMEOUT, FORCE],
-    body: { schema: PromoteBody, isRequired: true, examples: { one: { ids: [4] } } },
-    handler: (edge) => changeHandler(edge, promote),
-  },
-  {
+    query: { ...TIMEOUT, ...FORCE },
+    body: takes(schemas.PromoteBody, { one: { ids: [4] } }),
+    handle(call) {
+      const { ids, id, force = call.query.force } = call.body;
+      return change(call, (changer) => changer.promote((ids ?? [id]) as NodeId[], force));
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'PUT',
-    path: `${PATH}/voters`,
-    role: 'admin',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    on: 'PUT /api/v1/system/raft/membership/voters',
     id: 'setVoters',
     input: { isDestructive: true },
     summary:
       'Replaces the set of voters: promotes the listed learners, then removes the other voters.',
-    query: [TIMEOUT, FORCE],
-    body: { schema: VotersBody, isRequired: true, examples: { replace: { voters: [1, 2, 4] } } },
-    handler: (edge) => changeHandler(edge, setVoters),
-  },
-  {
+    query: { ...TIMEOUT, ...FORCE },
+    body: takes(schemas.VotersBody, { replace: { voters: [1, 2, 4] } }),
+    handle(call) {
+      const { voters, force = call.query.force } = call.body;
+      return change(call, (changer) => changer.setVoters([...new Set(voters)] as NodeId[], force));
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'DELETE',
-    path: `${PATH}/members/:nodeId`,
-    role: 'admin',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    on: 'DELETE /api/v1/system/raft/membership/members/:nodeId',
     id: 'removeMember',
     summary: 'Removes a member.',
-    query: [TIMEOUT],
-    handler: (edge) => changeHandler(edge, removeMember),
-  },
-  {
+    query: TIMEOUT,
+    handle: (call) => change(call, (changer) => changer.remove(memberId(call.params.nodeId))),
+  }),
+  route({
     ...CHANGE,
-    method: 'POST',
-    path: '/api/v1/system/raft/transfer',
-    role: 'admin',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    on: 'POST /api/v1/system/raft/transfer',
     id: 'transferLeadership',
     summary: 'Transfers leadership to another voter.',
-    query: [TIMEOUT],
-    body: { schema: TransferBody, isRequired: false, examples: { 'to node 2': { to: 2 } } },
+    query: TIMEOUT,
+    body: mayTake(schemas.TransferBody, { 'to node 2': { to: 2 } }),
     responses: {
-      ...CHANGE.responses,
-      200: {
-        description: 'The new leader.',
-        schema: TransferAnswer,
-        example: { ok: true, leader: 2 },
-      },
+      409: REFUSED,
+      504: LATE,
+      200: returns(schemas.TransferAnswer, { ok: true, leader: 2 }),
     },
-    handler: transferHandler,
-  },
-  {
-    method: 'POST',
-    path: '/api/v1/system/clock/reset',
-    section: 'Cluster',
-    role: 'admin',
-    scope: 'cluster',
+    handle: ({ edge, query, body }) =>
+      refusable(async () => {
+        const leader = await transfer(edge, (body?.to ?? 0) as NodeId | 0, query.timeoutMs);
+        return { ok: true, leader } as const;
+      }),
+  }),
+  route({
+    on: 'POST /api/v1/system/clock/reset',
     id: 'resetClock',
+    takesIdempotencyKey: false,
+    role: 'admin',
     input: { isDestructive: true },
     summary: 'Sets the clock that stamps messages to the wall clock of a majority of the voters.',
     responses: {
-      200: {
-        description: 'The clock is set. Leases, timers and TTLs keep their remaining time.',
-        schema: ClockReset,
-        example: {
+      200: returns(
+        schemas.ClockReset,
+        {
           before: '2026-07-31T11:02:44.512Z',
           after: '2026-07-30T11:02:44.512Z',
           movedMs: -86_400_000,
         },
-      },
-      409: {
-        description: 'The voters do not agree on the time. Nothing changed.',
-        schema: ClockRefusal,
-        example: { error: 'no majority of the voters responds', code: 'clocks_disagree' },
-      },
+        'The clock is set. Leases, timers and TTLs keep their remaining time.',
+      ),
+      409: returns(
+        schemas.ClockRefusal,
+        DISAGREEMENT,
+        'The voters do not agree on the time. Nothing changed.',
+      ),
     },
-    errors: WRITE_ERRORS,
-    handler: (edge) => (exchange) => resetClock(edge, exchange),
-  },
-  {
-    ...VIEW,
-    path: '/api/v1/raft/status',
-    role: 'read-write',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    async handle({ edge, exchange }) {
+      const dateUs = await agreedDateUs(edge);
+      if (dateUs === undefined) return new Reply(409, DISAGREEMENT);
+      const write = { exchange, timeoutMs: SET_CLOCK_TIMEOUT_MS };
+      const command = { kind: 'setClock', dateUs, mayGoBack: true } as const;
+      const { beforeUs, afterUs } = await submitCommand(edge, write, command);
+      const movedMs = Math.round((afterUs - beforeUs) / 1000);
+      return { before: formatTimestampMs(beforeUs), after: formatTimestampMs(afterUs), movedMs };
+    },
+  }),
+  route({
+    on: 'GET /api/v1/raft/status',
     id: 'raftStatus',
+    role: 'read-write',
+    servesWithoutLeader: true,
     summary: 'Shows the Raft status of this node.',
     responses: {
-      200: {
-        description: 'The status.',
-        schema: RaftStatusAnswer,
-        example: {
-          ...NODE,
-          replication: [],
-          engine: 'raft',
-          clusterId: '01936f5d-0a11-7f3e-b2c4-9e8d7c6b5a03',
-          clusterVersion: 5,
-          self: 1,
-          voters: 1,
-          singleNode: true,
-        },
-      },
+      200: returns(schemas.RaftStatusAnswer, {
+        ...NODE,
+        replication: [],
+        engine: 'raft',
+        clusterId: '01936f5d-0a11-7f3e-b2c4-9e8d7c6b5a03',
+        clusterVersion: 5,
+        self: 1,
+        voters: 1,
+        singleNode: true,
+      }),
     },
-    handler: (edge) => () => status(edge),
-  },
-  {
-    ...VIEW,
-    path: '/api/v1/raft/members',
-    role: 'read-write',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    handle: ({ edge }) => status(edge),
+  }),
+  route({
+    on: 'GET /api/v1/raft/members',
     id: 'raftMembers',
+    role: 'read-write',
+    servesWithoutLeader: true,
     summary: 'Collects the Raft status of every member.',
     responses: {
-      200: {
-        description: 'All members, including unreachable ones.',
-        schema: RaftMembersAnswer,
-        example: {
+      200: returns(
+        schemas.RaftMembersAnswer,
+        {
           engine: 'raft',
           clusterId: '01936f5d-0a11-7f3e-b2c4-9e8d7c6b5a03',
           clusterVersion: 5,
@@ -301,46 +276,39 @@ const ROUTES: readonly RouteRecord[] = [
           voters: 1,
           members: [{ ...NODE, matchIndex: 120, heartbeatAgeMs: 0, lagEntries: 0 }],
         },
-      },
+        'All members, including unreachable ones.',
+      ),
     },
-    handler: (edge) => () => members(edge),
-  },
-  {
-    ...VIEW,
-    path: '/api/v1/raft/liveness',
-    role: 'read-write',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    handle: ({ edge }) => raftMembers(edge),
+  }),
+  route({
+    on: 'GET /api/v1/raft/liveness',
     id: 'raftLiveness',
+    role: 'read-write',
+    servesWithoutLeader: true,
     summary: 'Shows when each member was last heard from, as this node sees it.',
     responses: {
-      200: {
-        description: 'The members.',
-        schema: RaftLivenessAnswer,
-        example: {
-          engine: 'raft',
-          nodeId: 1,
-          leaderId: 1,
-          term: 3,
-          viewAgeMs: 0,
-          viewLeaderId: 1,
-          members: [
-            {
-              nodeId: 1,
-              role: 'voter',
-              state: 'leader',
-              http: 'queen-0:6632',
-              raft: 'queen-0:7400',
-              lastAckMs: 0,
-              matchIndex: 120,
-              local: true,
-            },
-          ],
-        },
-      },
+      200: returns(schemas.RaftLivenessAnswer, {
+        engine: 'raft',
+        nodeId: 1,
+        leaderId: 1,
+        term: 3,
+        viewAgeMs: 0,
+        viewLeaderId: 1,
+        members: [
+          {
+            nodeId: 1,
+            role: 'voter',
+            state: 'leader',
+            http: 'queen-0:6632',
+            raft: 'queen-0:7400',
+            lastAckMs: 0,
+            matchIndex: 120,
+            local: true,
+          },
+        ],
+      }),
     },
-    handler: (edge) => () => liveness(edge),
-  },
-];
-
-export const CLUSTER_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    handle: ({ edge }) => liveness(edge),
+  }),
+]);

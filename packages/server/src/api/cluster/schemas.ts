@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** How far a member that was away is. */
 export const CatchUp = z
@@ -83,7 +82,7 @@ const Member = z
   .describe('A member as the leader sees it.');
 
 /** Who the members are. */
-const Membership = z
+export const Membership = z
   .object({
     nodeId: NodeNumber,
     source: z
@@ -121,7 +120,7 @@ export const TransferAnswer = z.object({ ok: z.literal(true), leader: NodeNumber
 /** A refused change. */
 export const ChangeRefusal = z.object({ error: z.string(), code: z.string() });
 
-const Node = z.object({
+export const Node = z.object({
   nodeId: NodeNumber,
   hostname: z.string().nullable(),
   raftAddr: Address,
@@ -212,19 +211,3 @@ export const ClockReset = z.object({
 
 /** Why the clock was not reset. */
 export const ClockRefusal = z.object({ error: z.string(), code: z.literal('clocks_disagree') });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { LearnerBody, PromoteBody, VotersBody, TransferBody },
-  responses: {
-    Membership,
-    MembershipAnswer,
-    ChangedMembership,
-    ChangeRefusal,
-    TransferAnswer,
-    ClockReset,
-    ClockRefusal,
-    RaftStatusAnswer,
-    RaftMembersAnswer,
-    RaftLivenessAnswer,
-  },
-};

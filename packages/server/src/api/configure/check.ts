@@ -25,23 +25,23 @@ import {
 import type { ConfigureCommand } from '@queen-ts/protocol';
 import { z } from 'zod';
 import type { Edge } from '../../edge.ts';
-import { readState, refuseLongNames } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
-import { json } from '../../http/response/responses.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { readState, refuseLongNames } from '../control.ts';
+import { Where } from '../fields.ts';
 import { limitsOf } from '../flow-control/flow-control.ts';
 import { LimitsBody } from '../flow-control/schemas.ts';
 import { checkKey } from '../keys/keys.ts';
-import { checkedName } from '../schedules/reads.ts';
-import { readDefinition } from '../schedules/writes.ts';
 import { definitionOf, overrideOf, poolName } from '../pools/definition.ts';
 import { PoolBody, PoolKeyBody } from '../pools/schemas.ts';
 import { ModeBody } from '../pop-mode/schemas.ts';
-import { readQuotaBody } from '../quotas/quota-body.ts';
+import { quotaCommandOf } from '../quotas/quota-body.ts';
+import { QuotaBody } from '../quotas/schemas.ts';
+import { checkedName } from '../schedules/reads.ts';
+import { readDefinition } from '../schedules/writes.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
 import { readKafkaConfigs } from './kafka-configs.ts';
 import { refuseEncryptionWithoutKey } from './missing-key.ts';
-import { Where } from '../fields.ts';
 
 const bodyOf = (route: string) => z.unknown().optional().describe(`A body of \`${route}\`.`);
 
@@ -103,11 +103,11 @@ const BODIES = [
 const FIELDS = new FieldNames(CheckBody.keyof().options);
 
 /** Throws the error with which the route of a body would refuse it. */
-export async function checkConfiguration(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
+export async function checkConfiguration({
+  edge,
+  exchange,
+  body,
+}: Call<unknown, unknown, Uint8Array>): Promise<Shown<typeof CheckResult>> {
   const sent = bodyObject(body, FIELDS);
   const text = (field: 'name' | 'queue'): string => requiredText(sent.get(field), field, Infinity);
   const bodies = BODIES.map((field) => {
@@ -146,11 +146,11 @@ export async function checkConfiguration(
     throw new BrokerError(declaration.code, declaration.message);
   if (pool) definitionOf(poolName(text('name')), readJsonBody(PoolBody, pool));
   if (poolKey) overrideOf(readJsonBody(PoolKeyBody, poolKey));
-  if (quota) readQuotaBody(quota);
-  if (key) await checkKey(edge, { exchange, body: key });
+  if (quota) quotaCommandOf(readJsonBody(QuotaBody, quota));
+  if (key) await checkKey(edge, exchange, key);
   if (connections) await checkSeries(edge, connections);
   const where = filter && whereText(readWhere(readJsonBody(Where, filter)));
-  return json({ valid: true, queueExists, where });
+  return { valid: true, queueExists, where };
 }
 
 function commandOf(edge: Edge, body: Uint8Array): ConfigureCommand {

@@ -1,53 +1,38 @@
 // POST /api/v1/configure (wire contract §6).
 
-import { assert } from '@queen-ts/base';
+import { readRoute } from '@queen-ts/engine';
 import { DEFAULT_TENANT, Findings, parseConfigure, renderConfigure } from '@queen-ts/protocol';
 import type { ConfigureContext } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { jsonBytes } from '../../http/response/responses.ts';
-import { refusalResponse } from '../../http/response/error-response.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { reportFindings, warn } from '../../http/input/warn.ts';
-import { requestOptions } from '../request-options.ts';
-import { withBody } from '../../http/body/with-body.ts';
-import type { Handler } from '../route.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
+import type { Rendered } from '../../http/response/paced-json.ts';
+import type { Call } from '../contract/index.ts';
+import { refusal, readState, submitCommand } from '../control.ts';
 import { refuseUnconfirmedCleanup } from './cleanup-guard.ts';
 import { warnOfConflict, warnOfMissingNamespace } from './conflicts.ts';
 import { refuseEncryptionWithoutKey } from './missing-key.ts';
-import { readRoute } from '@queen-ts/engine';
-import { readState } from '../control.ts';
 
 const EXPOSED = 'partition names are not encrypted, so partitionBy stores this field in plain text';
 
-export function configureHandler(edge: Edge): Handler {
+export async function configure({
+  edge,
+  exchange,
+  write,
+  body,
+}: Call<unknown, unknown, Uint8Array>): Promise<Rendered<never>> {
   const context: ConfigureContext = {
     mintIds: (count) => edge.ids.mint(count),
     tenant: DEFAULT_TENANT,
   };
-  const admission = { budget: edge.controlBudget, bytesMax: edge.config.bodyBytesMax };
-  const handle = (exchange: Exchange, body: Uint8Array): Promise<Response> =>
-    configure(edge, context, exchange, body);
-  return (exchange) => withBody(exchange, admission, handle);
-}
-
-async function configure(
-  edge: Edge,
-  context: ConfigureContext,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
   const findings = new Findings();
   const command = parseConfigure(body, context, findings);
   reportFindings(exchange, findings, body);
-  if (command.kind === 'refused') return refusalResponse(command, edge.counters);
+  if (command.kind === 'refused') throw refusal(command);
   refuseEncryptionWithoutKey(edge, command);
   await refuseUnconfirmedCleanup(edge, command, body);
-  const outcome = await edge.broker.submit(
-    command,
-    requestOptions(edge, { exchange, body, timeoutMs: edge.config.statementTimeoutMs }),
-  );
-  if (outcome.kind === 'refused') return refusalResponse(outcome, edge.counters);
-  assert(outcome.kind === 'configure', () => `a configuration came to ${outcome.kind}`);
+  const outcome = await submitCommand(edge, write, command);
   const { queue, options } = outcome;
   const mayConflict = (options.maxDeliveries ?? options.backoffMs) !== undefined;
   const unencrypted = outcome.endsEncryption && warnOfEncryptionOff(edge, exchange, queue);
@@ -60,7 +45,7 @@ async function configure(
     options.encryptionEnabled && command.route?.partitionBy?.startsWith('data')
       ? EXPOSED
       : undefined;
-  return jsonBytes(
+  return verbatim(
     renderConfigure(outcome, unencrypted ?? conflict ?? exposed ?? unlabelled, route),
   );
 }

@@ -1,15 +1,10 @@
-// PUT /api/v1/resources/queues/:queue/kafka-configs: writes what the queue's detail shows as `kafkaConfigs`.
+// Reads what the queue's detail shows as `kafkaConfigs`.
 
 import { changeOf } from '@queen-ts/kafka/topic-configs';
 import { BrokerError, TOPIC_LIMITS } from '@queen-ts/protocol';
 import type { CommandOf } from '@queen-ts/protocol';
 import { z } from 'zod';
-import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { pathSegment } from '../../http/request/target.ts';
-import { json } from '../../http/response/responses.ts';
-import { refuseLongNames, submitCommand } from '../control.ts';
 
 /** Room for the most that a topic can store, with every character escaped. */
 const BODY_BYTES_MAX = 8 * TOPIC_LIMITS.configBytesMax;
@@ -44,32 +39,4 @@ export function readKafkaConfigs(body: Uint8Array): CommandOf<'configureTopic'>[
   if ('errorCode' in change)
     throw new BrokerError('bad_request', change.errorMessage.slice(0, ERROR_LENGTH_MAX));
   return change.configs;
-}
-
-export async function setKafkaConfigs(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
-  const queue = pathSegment(exchange, 4);
-  refuseLongNames({ queue });
-  const { result } = await submitCommand(
-    edge,
-    { exchange, body },
-    {
-      kind: 'configureTopic',
-      action: 'alter',
-      queue,
-      queueId: edge.ids.mint(1),
-      options: {},
-      configs: readKafkaConfigs(body),
-      replacesConfigs: true,
-      isDryRun: false,
-    },
-  );
-  if (result === 'done') return json({ configured: true });
-  throw new BrokerError(
-    'bad_request',
-    `there is no topic "${queue}": the queue must have the option kafkaPartitions`,
-  );
 }

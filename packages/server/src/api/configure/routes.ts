@@ -1,47 +1,44 @@
 // The routes that configure a queue, and that check a configuration.
 
-import { bodyHandler } from '../control.ts';
+import { BrokerError } from '@queen-ts/protocol';
+import { NEW_QUEUE_ERRORS, ROUTE_ERRORS } from '../../http/operation.ts';
+import { feature, returns, route, takesBytes } from '../contract/index.ts';
+import { refuseLongNames, submitCommand } from '../control.ts';
 import { QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
-import {
-  BODY_READ_ERRORS,
-  NEW_QUEUE_ERRORS,
-  ROUTE_ERRORS,
-  WRITE_ERRORS,
-} from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import { QueueRoute } from '../fields.ts';
 import { CheckBody, checkConfiguration, CheckResult } from './check.ts';
-import { configureHandler } from './configure.ts';
-import { KafkaConfigsBody, KafkaConfigsResult, setKafkaConfigs } from './kafka-configs.ts';
-import { ConfigureAnswer, ConfigureBody, SCHEMAS } from './schemas.ts';
+import { configure } from './configure.ts';
+import { KafkaConfigsBody, KafkaConfigsResult, readKafkaConfigs } from './kafka-configs.ts';
+import * as schemas from './schemas.ts';
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    method: 'POST',
-    path: '/api/v1/configure',
-    role: 'read-write',
-    scope: 'tenant',
+const NAMED = {
+  ...schemas,
+  QueueRoute,
+  CheckBody,
+  CheckResult,
+  KafkaConfigsBody,
+  KafkaConfigsResult,
+};
+
+export const CONFIGURE_API = feature({ section: 'Queues', scope: 'tenant', schemas: NAMED }, [
+  route({
+    on: 'POST /api/v1/configure',
     id: 'configure',
+    role: 'read-write',
     input: { createsNames: true, countsValuesFirst: true },
-    section: 'Queues',
     summary: 'Creates a queue or changes its options.',
-    takesIdempotencyKey: true,
-    body: {
-      schema: ConfigureBody,
-      isRequired: true,
-      examples: {
-        'shorter leases': { queue: 'orders', options: { leaseTime: 30, retryLimit: 5 } },
-        'reset all other options': {
-          queue: 'orders',
-          options: { retentionEnabled: true },
-          mode: 'replace',
-        },
+    body: takesBytes(schemas.ConfigureBody, {
+      'shorter leases': { queue: 'orders', options: { leaseTime: 30, retryLimit: 5 } },
+      'reset all other options': {
+        queue: 'orders',
+        options: { retentionEnabled: true },
+        mode: 'replace',
       },
-    },
+    }),
     responses: {
-      200: {
-        description: 'The queue with its current options.',
-        schema: ConfigureAnswer,
-        example: {
+      200: returns(
+        schemas.ConfigureAnswer,
+        {
           configured: true,
           queueId: QUEUE_ID,
           partitionId: null,
@@ -51,10 +48,10 @@ const ROUTES: readonly RouteRecord[] = [
           storage: 'segments',
           options: QUEUE_OPTIONS,
         },
-      },
+        'The queue with its current options.',
+      ),
     },
     errors: [
-      ...WRITE_ERRORS,
       ...NEW_QUEUE_ERRORS,
       ...ROUTE_ERRORS,
       'source_not_found',
@@ -63,27 +60,20 @@ const ROUTES: readonly RouteRecord[] = [
       'reading_queue',
       'encryption_key_missing',
     ],
-    handler: configureHandler,
-  },
-  {
-    method: 'POST',
-    path: '/api/v1/configure/check',
-    role: 'read-write',
-    scope: 'tenant',
+    handle: configure,
+  }),
+  route({
+    on: 'POST /api/v1/configure/check',
     id: 'checkConfiguration',
+    submitsNothing: true,
+    role: 'read-write',
     input: { countsValuesFirst: true },
-    section: 'Queues',
     summary: 'Checks the settings of a queue, group, schedule, pool or key, and changes nothing.',
-    body: {
-      schema: CheckBody,
-      isRequired: true,
-      examples: { 'a queue': { configure: { queue: 'orders', options: { leaseTime: 30 } } } },
-    },
-    responses: {
-      200: { description: 'Every value is valid.', schema: CheckResult, example: { valid: true } },
-    },
+    body: takesBytes(CheckBody, {
+      'a queue': { configure: { queue: 'orders', options: { leaseTime: 30 } } },
+    }),
+    responses: { 200: returns(CheckResult, { valid: true }, 'Every value is valid.') },
     errors: [
-      ...BODY_READ_ERRORS,
       'name_too_long',
       'payload_too_large',
       'bad_where',
@@ -92,39 +82,41 @@ const ROUTES: readonly RouteRecord[] = [
       'not_configured',
       'encryption_key_missing',
     ],
-    handler: (edge) =>
-      bodyHandler(edge, (exchange, body) => checkConfiguration(edge, exchange, body)),
-  },
-  {
-    method: 'PUT',
-    path: '/api/v1/resources/queues/:queue/kafka-configs',
-    role: 'read-write',
-    scope: 'tenant',
+    handle: checkConfiguration,
+  }),
+  route({
+    on: 'PUT /api/v1/resources/queues/:queue/kafka-configs',
     id: 'setKafkaConfigs',
-    section: 'Queues',
+    role: 'read-write',
     summary: 'Replaces the stored Kafka configs of a topic.',
-    takesIdempotencyKey: true,
-    body: {
-      schema: KafkaConfigsBody,
-      isRequired: true,
-      examples: { compaction: { configs: { 'cleanup.policy': 'compact' } } },
-    },
+    body: takesBytes(KafkaConfigsBody, {
+      compaction: { configs: { 'cleanup.policy': 'compact' } },
+    }),
     responses: {
-      200: {
-        description: 'The configs are stored.',
-        schema: KafkaConfigsResult,
-        example: { configured: true },
-      },
+      200: returns(KafkaConfigsResult, { configured: true }, 'The configs are stored.'),
     },
-    errors: [...WRITE_ERRORS, ...NEW_QUEUE_ERRORS],
-    handler: (edge) => bodyHandler(edge, (exchange, body) => setKafkaConfigs(edge, exchange, body)),
-  },
-];
-
-export const CONFIGURE_API: Feature = {
-  routes: ROUTES,
-  schemas: {
-    requests: { ...SCHEMAS.requests, CheckBody, KafkaConfigsBody },
-    responses: { ...SCHEMAS.responses, CheckResult, KafkaConfigsResult },
-  },
-};
+    errors: NEW_QUEUE_ERRORS,
+    async handle({ edge, write, params: { queue }, body }) {
+      refuseLongNames({ queue });
+      const change = {
+        options: {},
+        configs: readKafkaConfigs(body),
+        replacesConfigs: true,
+        isDryRun: false,
+      };
+      const command = {
+        kind: 'configureTopic',
+        action: 'alter',
+        queue,
+        queueId: edge.ids.mint(1),
+        ...change,
+      } as const;
+      if ((await submitCommand(edge, write, command)).result === 'done')
+        return { configured: true };
+      throw new BrokerError(
+        'bad_request',
+        `there is no topic "${queue}": the queue must have the option kafkaPartitions`,
+      );
+    },
+  }),
+]);

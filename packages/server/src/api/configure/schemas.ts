@@ -1,7 +1,6 @@
 // `POST /configure` (wire contract §6). The protocol package parses these bodies, and a test checks that the schemas
 // agree with it.
 
-import type { QueueOptionDescriptor, ShownQueueOptions } from '@queen-ts/protocol';
 import {
   describeDefault,
   describeOptionPlainly,
@@ -9,9 +8,9 @@ import {
   QUEUE_OPTION_LIST,
   WORD_FORM,
 } from '@queen-ts/protocol';
+import type { QueueOptionDescriptor, ShownQueueOptions } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { QueueRoute, Uuid, Where } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const integer = ([min, max] = INT32) => z.int().min(min).max(max);
 
@@ -66,7 +65,7 @@ const options = {
 };
 
 /** Options to change; null means an option's default. */
-const QueueOptionsPatch = z.object(options);
+export const QueueOptionsPatch = z.object(options);
 
 /** The body. Without `options`, the options may stand beside `queue`. */
 export const ConfigureBody = z.object({
@@ -125,8 +124,3 @@ export const ConfigureAnswer = z
     route: QueueRoute.optional(),
   })
   .describe('The queue after it was created or changed.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { ConfigureBody, QueueOptionsPatch },
-  responses: { ConfigureAnswer, QueueOptions, QueueRoute },
-};

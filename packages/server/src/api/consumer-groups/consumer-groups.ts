@@ -1,7 +1,6 @@
 // Consumer groups: what they are and how far they are (wire contract §9).
 
 import { formatUuid } from '@queen-ts/base';
-import { readGroup, readGroups, readLagging, readPositions } from '@queen-ts/engine';
 import type {
   CursorView,
   GroupTotals,
@@ -11,28 +10,15 @@ import type {
 } from '@queen-ts/engine';
 import { partitionIdText, QUEUE_MODE_GROUP, SUBSCRIPTION_START } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { readJsonBody } from '../../http/body/json-body.ts';
-import { queryPage } from '../../http/request/query-parameters.ts';
-import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
+import type { z } from 'zod';
 import { instant } from '../queues/queue-list.ts';
-import { POSITIONS_MAX, PositionsBody } from './schemas.ts';
-import { pathSegment } from '../../http/request/target.ts';
-
-/** Position of the group in the path. */
-const GROUP_SEGMENT = 3;
+import type { GroupDetail, GroupRow, LaggingList, PositionsAnswer } from './schemas.ts';
 
 /** A group that is farther behind counts as lagging. */
 const LAGGING_SECONDS = 300;
-
-const MIN_LAG_SECONDS_DEFAULT = 3600;
 const SECONDS_PER_HOUR = 3600;
 
-/** Most cursors that one response shows. */
-const CURSORS_MAX = 10_000;
+type GroupBody = z.infer<typeof GroupRow>;
 
 const MODE_NAMES = {
   [SUBSCRIPTION_START.ALL]: 'all',
@@ -40,24 +26,7 @@ const MODE_NAMES = {
   [SUBSCRIPTION_START.FROM]: 'timestamp',
 } as const;
 
-/** Lists groups, one row per group and queue. */
-export async function listGroups(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const filter = {
-    queue: query.text('queue'),
-    group: query.text('group'),
-    limit: query.unsigned('limit'),
-    offset: query.unsigned('offset'),
-    withTotals: query.boolean('totals') === true,
-  };
-  const groups = await readState(edge, (view) => readGroups(view, filter));
-  return pacedJson(
-    edge.clock,
-    arrayPieces(groups, (row) => groupRow(row, edge.broker.calendar)),
-  );
-}
-
-function groupRow(view: GroupView, calendar: Calendar): unknown {
+export function groupRow(view: GroupView, calendar: Calendar): GroupBody {
   const { group, queue, cursors, subscription, totals } = view;
   const named = group === QUEUE_MODE_GROUP ? undefined : subscription;
   return {
@@ -81,7 +50,7 @@ function groupRow(view: GroupView, calendar: Calendar): unknown {
   };
 }
 
-function totalsOf(totals: GroupTotals, calendar: Calendar): unknown {
+function totalsOf(totals: GroupTotals, calendar: Calendar): GroupBody['totals'] {
   const { mode, pending, inFlight, deadLetters, partitionsWithLag } = totals;
   return {
     mode,
@@ -94,30 +63,15 @@ function totalsOf(totals: GroupTotals, calendar: Calendar): unknown {
   };
 }
 
-function stateOf(view: GroupView): string {
+function stateOf(view: GroupView): GroupBody['state'] {
   if (Math.min(view.maxLagSeconds, view.lagWithoutParentsSeconds ?? Infinity) > LAGGING_SECONDS)
     return 'Lagging';
   return view.hasConsumed ? 'Stable' : 'Dead';
 }
 
-/** Shows the cursors of the group in the path. */
-export async function showGroup(edge: Edge, exchange: Exchange): Promise<Response> {
-  const filter = { group: pathSegment(exchange, GROUP_SEGMENT), limit: CURSORS_MAX };
-  const queues = await readState(edge, (view) => readGroup(view, filter));
-  if (queues.length === 0) return json({ error: 'Consumer group not found' }, 404);
-  const members = queues.map(({ queue, conflation, cursors }) => {
-    const partitions = new Pieces(arrayPieces(cursors, cursorRow));
-    const value = objectPieces([
-      ['conflation', conflation],
-      ['kind', 'queen'],
-      ['partitions', partitions],
-    ]);
-    return [queue, new Pieces(value)] as const;
-  });
-  return pacedJson(edge.clock, objectPieces(members));
-}
-
-function cursorRow(cursor: CursorView): unknown {
+export function cursorRow(
+  cursor: CursorView,
+): z.infer<typeof GroupDetail>[string]['partitions'][number] {
   return {
     partition: cursor.partition,
     workerId: workerOf(cursor),
@@ -134,19 +88,10 @@ function workerOf({ leaseId }: CursorView): string | null {
   return leaseId === undefined ? null : formatUuid(leaseId);
 }
 
-/** Lists cursors that lag behind. */
-export async function listLagging(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const minSeconds = Math.max(0, query.int32('minLagSeconds') ?? MIN_LAG_SECONDS_DEFAULT);
-  const { limit } = queryPage(query, { limitDefault: CURSORS_MAX, limitMax: CURSORS_MAX });
-  const cursors = await readState(edge, (view) => readLagging(view, { minSeconds, limit }));
-  return pacedJson(
-    edge.clock,
-    arrayPieces(cursors, (row) => laggingRow(row, edge.broker.calendar)),
-  );
-}
-
-function laggingRow(cursor: LaggingCursor, calendar: Calendar): unknown {
+export function laggingRow(
+  cursor: LaggingCursor,
+  calendar: Calendar,
+): z.infer<typeof LaggingList>[number] {
   const { lagSeconds } = cursor;
   return {
     consumer_group: cursor.group,
@@ -163,22 +108,12 @@ function laggingRow(cursor: LaggingCursor, calendar: Calendar): unknown {
   };
 }
 
-/** Lists the next offset of a group in each partition. */
-export async function listPositions(edge: Edge, body: Uint8Array): Promise<Response> {
-  const { consumerGroup, entries } = readJsonBody(PositionsBody, body);
-  const filter = { group: consumerGroup, entries: entries ?? undefined, limit: POSITIONS_MAX };
-  const positions = await readState(edge, (view) => readPositions(view, filter), 'leader');
-  return pacedJson(
-    edge.clock,
-    objectPieces([
-      ['consumerGroup', consumerGroup],
-      ['entries', new Pieces(arrayPieces(positions, positionRow))],
-    ]),
-  );
-}
-
 /** Positions store no metadata, so an existing position shows it as empty. */
-function positionRow({ queue, partition, offset }: PositionView): unknown {
+export function positionRow({
+  queue,
+  partition,
+  offset,
+}: PositionView): z.infer<typeof PositionsAnswer>['entries'][number] {
   if (offset === undefined) return { queue, partition, offset: null };
   return { queue, partition, offset, metadata: '' };
 }

@@ -1,6 +1,5 @@
 // Consumer groups: seek, subscription, deletion (wire contract §9).
 
-import { readGroupQueues } from '@queen-ts/engine';
 import {
   BrokerError,
   ignoredValue,
@@ -10,64 +9,40 @@ import {
   TIME_WORDS,
 } from '@queen-ts/protocol';
 import type { SeekTarget } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
+import type { z } from 'zod';
 import { warn } from '../../http/input/warn.ts';
-import { readJsonBody, readOptionalBody } from '../../http/body/json-body.ts';
-import { requestIds } from '../request-options.ts';
-import { pathSegment } from '../../http/request/target.ts';
-import { SeekBody, SubscriptionBody } from './schemas.ts';
-import { partitionOfPath } from '../name-in-query.ts';
-
-/** Positions in `/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek`. */
-const GROUP_SEGMENT = 3;
-const QUEUE_SEGMENT = 5;
-const PARTITION_SEGMENT = 7;
+import { Reply } from '../contract/index.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { refuseLongNames, submitCommand } from '../control.ts';
+import type { Unsuccessful } from '../error-schemas.ts';
+import type {
+  DeletedGroup,
+  NoFilter,
+  SeekAnswer,
+  SeekBody,
+  SeekNotFound,
+  SubscriptionAnswer,
+  SubscriptionBody,
+} from './schemas.ts';
 
 /** Queues from which a group is deleted at once. */
 const DELETIONS_AT_ONCE = 32;
 
-/** Deletes a group from all queues. */
-export async function deleteEverywhere(edge: Edge, exchange: Exchange): Promise<Response> {
-  const group = pathSegment(exchange, GROUP_SEGMENT);
-  const requestIdOf = requestIds(edge, { exchange });
-  // On a retry the group is already gone, so this includes the queues that have a remembered outcome.
-  const queues = await readState(
-    edge,
-    (view) => readGroupQueues(view, group, requestIdOf),
-    'leader',
-  );
-  return json(await deleteGroup(edge, exchange, { group, queues, queueName: null }));
-}
-
-/** Deletes a group from one queue. */
-export async function deleteFromQueue(edge: Edge, exchange: Exchange): Promise<Response> {
-  const group = pathSegment(exchange, GROUP_SEGMENT);
-  const queueName = pathSegment(exchange, QUEUE_SEGMENT);
-  return json(await deleteGroup(edge, exchange, { group, queues: [queueName], queueName }));
-}
-
 /** Deletes a group from some queues; a repeated call goes on where a failed one ended. */
-async function deleteGroup(
-  edge: Edge,
-  exchange: Exchange,
-  from: {
-    readonly group: string;
-    readonly queues: readonly string[];
-    readonly queueName: string | null;
-  },
-): Promise<unknown> {
-  const { group, queueName } = from;
-  const query = queryOf(exchange);
-  const withRegistration =
-    query.text('deleteMetadata') === '' || query.boolean('deleteMetadata') !== false;
+export async function deleteGroup(
+  {
+    edge,
+    exchange,
+    params: { group, queue: queueName },
+    query: { deleteMetadata: withRegistration },
+  }: Call<{ group: string; queue?: string }, { deleteMetadata: boolean }>,
+  from: readonly string[],
+): Promise<Shown<typeof DeletedGroup>> {
   const queues: string[] = [];
   let deletedPartitions = 0;
   let metadataDeleted = false;
-  for (let start = 0; start < from.queues.length; start += DELETIONS_AT_ONCE) {
-    const names = from.queues.slice(start, start + DELETIONS_AT_ONCE);
+  for (let start = 0; start < from.length; start += DELETIONS_AT_ONCE) {
+    const names = from.slice(start, start + DELETIONS_AT_ONCE);
     const outcomes = await Promise.all(
       names.map((queue) =>
         submitCommand(
@@ -87,7 +62,7 @@ async function deleteGroup(
   return {
     success: true,
     consumerGroup: group,
-    queueName,
+    queueName: queueName ?? null,
     deletedPartitions,
     metadataDeleted,
     queues,
@@ -95,13 +70,15 @@ async function deleteGroup(
 }
 
 /** Changes where a group starts in partitions that it has not read. */
-export async function subscribe(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
-  const group = pathSegment(exchange, GROUP_SEGMENT);
-  const { subscriptionTimestamp, queue, where, start } = readJsonBody(SubscriptionBody, body);
+export async function subscribe({
+  edge,
+  write,
+  params: { group },
+  body,
+}: Call<{ group: string }, unknown, z.infer<typeof SubscriptionBody>>): Promise<
+  Shown<typeof SubscriptionAnswer> | Reply<404, Shown<typeof NoFilter>>
+> {
+  const { subscriptionTimestamp, queue, where, start } = body;
   const form = 'send either subscriptionTimestamp, or queue and where';
   if (subscriptionTimestamp === undefined) {
     if (!queue?.isWellFormed() || where === undefined) throw new BrokerError('bad_request', form);
@@ -112,16 +89,12 @@ export async function subscribe(
       where: JSON.stringify(readWhere(where)),
       start: start ?? undefined,
     };
-    const { found } = await submitCommand(
-      edge,
-      { exchange, body },
-      { kind: 'setFilter', ...filter },
-    );
-    if (found) return json({ success: true, consumerGroup: group, queueName: queue, where: 'set' });
-    return json(
-      { success: false, error: 'the group has no filter in this queue: send start to create it' },
-      404,
-    );
+    const { found } = await submitCommand(edge, write, { kind: 'setFilter', ...filter });
+    if (found) return { success: true, consumerGroup: group, queueName: queue, where: 'set' };
+    return new Reply(404, {
+      success: false,
+      error: 'the group has no filter in this queue: send start to create it',
+    });
   }
   if ((queue ?? start ?? null) !== null || readWhere(where).length > 0)
     throw new BrokerError('bad_request', form);
@@ -131,40 +104,35 @@ export async function subscribe(
     throw new BrokerError('bad_request', message);
   }
   const command = { kind: 'subscribe', group, fromUs } as const;
-  const { queuesUpdated } = await submitCommand(edge, { exchange, body }, command);
-  return json({
+  const { queuesUpdated } = await submitCommand(edge, write, command);
+  return {
     success: true,
     consumerGroup: group,
     newTimestamp: subscriptionTimestamp,
     rowsUpdated: queuesUpdated,
-  });
+  };
 }
 
-/** Moves a group in all partitions of a queue. */
-export function seekQueue(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  return seek(edge, { exchange, body, partition: undefined });
-}
+type SeekCall = Call<
+  { group: string; queue: string; partition?: string },
+  { timestamp: string | undefined; toEnd: boolean | undefined },
+  z.infer<typeof SeekBody> | undefined
+>;
 
-/** Moves a group in one partition. */
-export function seekPartition(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  return seek(edge, { exchange, body, partition: partitionOfPath(exchange, PARTITION_SEGMENT) });
-}
-
-async function seek(
-  edge: Edge,
-  request: {
-    readonly exchange: Exchange;
-    readonly body: Uint8Array;
-    readonly partition: string | undefined;
-  },
-): Promise<Response> {
-  const { exchange, body, partition } = request;
-  const consumerGroup = pathSegment(exchange, GROUP_SEGMENT);
-  const queueName = pathSegment(exchange, QUEUE_SEGMENT);
-  const target = readTarget(exchange, body);
+/** Moves a group in one partition, or in all of a queue. */
+export async function seek(
+  call: SeekCall,
+): Promise<
+  | Shown<typeof SeekAnswer>
+  | Reply<400, Shown<typeof Unsuccessful>>
+  | Reply<404, Shown<typeof SeekNotFound>>
+> {
+  const { edge, write } = call;
+  const { group: consumerGroup, queue: queueName, partition } = call.params;
+  const target = readTarget(call);
   if ('error' in target) {
     edge.counters.countError('bad_request');
-    return json({ success: false, error: target.error }, 400);
+    return new Reply(400, { success: false, error: target.error });
   }
   // A seek creates the group, so its name must fit the name budget.
   refuseLongNames({ queue: queueName, partition, group: consumerGroup });
@@ -175,16 +143,18 @@ async function seek(
     group: consumerGroup,
     target: target.to,
   } as const;
-  const { found, partitionsUpdated, ended } = await submitCommand(
-    edge,
-    { exchange, body },
-    command,
-  );
+  const { found, partitionsUpdated, ended } = await submitCommand(edge, write, command);
   if (!found) {
     const error = `${partition === undefined ? 'Queue' : 'Queue or partition'} not found`;
-    return json({ success: false, error, consumerGroup, queueName, partitionsUpdated: 0 }, 404);
+    return new Reply(404, {
+      success: false,
+      error,
+      consumerGroup,
+      queueName,
+      partitionsUpdated: 0,
+    });
   }
-  return json({
+  return {
     success: true,
     consumerGroup,
     queueName,
@@ -194,7 +164,7 @@ async function seek(
     partitionsUpdated,
     updated: true,
     ...ended,
-  });
+  };
 }
 
 /** Where a seek goes, with the time as it was sent. */
@@ -204,11 +174,13 @@ interface Target {
 }
 
 /** The target in the body or the query, or what is wrong with it. */
-function readTarget(exchange: Exchange, body: Uint8Array): Target | { readonly error: string } {
-  const query = queryOf(exchange);
-  const sent = readOptionalBody(SeekBody, body);
-  const queryTimestamp = query.text('timestamp');
-  const toEnd = sent?.toEnd ?? query.boolean('toEnd');
+function readTarget({
+  exchange,
+  query,
+  body: sent,
+}: SeekCall): Target | { readonly error: string } {
+  const queryTimestamp = query.timestamp;
+  const toEnd = sent?.toEnd ?? query.toEnd;
   const timestamp = sent?.timestamp ?? queryTimestamp;
   if (queryTimestamp !== undefined && (toEnd === true || queryTimestamp !== timestamp)) {
     return { error: 'the query parameter timestamp conflicts with another target: send only one' };

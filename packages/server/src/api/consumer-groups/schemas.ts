@@ -3,16 +3,15 @@
 import { z } from 'zod';
 import {
   Count,
+  groupFilter,
   Microseconds,
   Milliseconds,
   PartitionId,
   Seconds,
   Uuid,
-  groupFilter,
   Where,
 } from '../fields.ts';
 import { PartitionName } from '../partition-name.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** Most partitions of one call for positions. */
 export const POSITIONS_MAX = 65_536;
@@ -48,7 +47,7 @@ export const PositionsBody = z.object({
 });
 
 /** One group of one queue. */
-const GroupRow = z.object({
+export const GroupRow = z.object({
   name: z.string(),
   topics: z.array(z.string()),
   queueName: z.string(),
@@ -185,19 +184,3 @@ export const SeekNotFound = z.object({
   queueName: z.string(),
   partitionsUpdated: z.literal(0),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { SeekBody, SubscriptionBody, PositionsBody },
-  responses: {
-    GroupList,
-    GroupRow,
-    GroupDetail,
-    LaggingList,
-    PositionsAnswer,
-    DeletedGroup,
-    SubscriptionAnswer,
-    NoFilter,
-    SeekAnswer,
-    SeekNotFound,
-  },
-};

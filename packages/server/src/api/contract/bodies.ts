@@ -9,6 +9,8 @@ import type { Rendered } from '../../http/response/paced-json.ts';
 export interface Body<T> extends RequestBody {
   /** Throws `bad_body` or `bad_request`. */
   readonly read: (bytes: Uint8Array) => T;
+  /** In place of the node's limit. */
+  readonly bytesMax?: number;
 }
 
 type Examples = RequestBody['examples'];
@@ -29,7 +31,7 @@ export function takesBytes(schema: z.ZodType, examples: Examples): Body<Uint8Arr
 }
 
 /** A value of the schema `S`, as a handler builds it. */
-export type Shown<S extends z.ZodType> = Renderable<z.output<S>>;
+export type Shown<S extends z.ZodType> = Members<z.output<S>>;
 
 /** Read-only, and any array or object may come in pieces. */
 type Renderable<T> = unknown extends T
@@ -45,10 +47,10 @@ export interface JsonResponse<S extends z.ZodType> extends ResponseShape {
   readonly schema: S;
 }
 
-/** Describes a response in JSON. */
+/** Describes a response in JSON. A test holds the example to the schema. */
 export function returns<S extends z.ZodType>(
   schema: S,
-  example: NoInfer<Shown<S>>,
+  example: unknown,
   description: string = schema.description ?? 'Success.',
 ): JsonResponse<S> {
   return { schema, example, description };
@@ -59,7 +61,7 @@ export class Reply<const Status extends number, const T> {
   readonly status: Status;
   readonly body: T;
   /** Keeps a plain object from passing as one. */
-  declare private readonly brand: never;
+  declare protected readonly brand: never;
 
   constructor(status: Status, body: T) {
     this.status = status;
@@ -70,7 +72,7 @@ export class Reply<const Status extends number, const T> {
 /** By status. The lowest is that of a success. */
 export type Responses = Readonly<Record<number, ResponseShape>>;
 
-type BodyOf<R> = R extends JsonResponse<infer S> ? Shown<S> : never;
+type BodyOf<R> = R extends JsonResponse<infer S> ? Renderable<z.output<S>> : never;
 
 /** What a handler may return. A `Response` is for a stream, or for what `protocol` has rendered. */
 export type Result<R extends Responses> =

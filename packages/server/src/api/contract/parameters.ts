@@ -58,9 +58,40 @@ export function unsigned(description: string): Parameter<number | undefined> {
   return { description, schema, read: (query, name) => query.unsigned(name) };
 }
 
+/** An integer of up to `lengthMax` digits, in no other spelling. `expected` completes the error. */
+export function digits(
+  description: string,
+  lengthMax: number,
+  expected: string,
+): Parameter<number | undefined> {
+  return mapped({ ...text(description), schema: { type: 'integer' } }, (sent, name) => {
+    if (sent === undefined) return undefined;
+    if (/^\d+$/.test(sent) && sent.length <= lengthMax) return Number(sent);
+    throw new QueryError(`query parameter ${name} must be ${expected}`);
+  });
+}
+
+/** Exactly one of `choices`. */
+export function oneOf<const T extends string>(
+  description: string,
+  choices: readonly T[],
+): Parameter<T | undefined> {
+  return mapped(
+    { ...text(description), schema: { type: 'string', enum: choices } },
+    (sent, name) => {
+      const found = choices.find((it) => it === sent);
+      if (found === sent) return found;
+      throw new QueryError(
+        `query parameter ${name} must be ${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`,
+      );
+    },
+  );
+}
+
 /** A time, in microseconds. Empty is the same as absent. */
 export function instant(description: string): Parameter<number | undefined> {
-  return mapped(filter(description), (sent, name) => {
+  const schema = { type: 'string', format: 'date-time' } as const;
+  return mapped({ ...filter(description), schema }, (sent, name) => {
     const us = sent === undefined ? undefined : readInstant(sent);
     if (us !== undefined || sent === undefined) return us;
     throw new QueryError(`query parameter ${name} must be ${TIME_WORDS}, not ${shown(sent)}`);
@@ -104,6 +135,14 @@ export function ignored(type: ParameterSchema['type']): Parameter<unknown> {
   return { string: text, integer, boolean }[type]('Accepted, but has no effect on this route.');
 }
 
+/** A text that must not be absent or empty. `what` says what it is, for the error. */
+export function required(description: string, what: string): Parameter<string> {
+  return mapped({ ...filter(description), isRequired: true }, (sent, name) => {
+    if (sent !== undefined) return sent;
+    throw new QueryError(`set the query parameter ${name} to ${what}`);
+  });
+}
+
 /** Gives an absent parameter a value. */
 export function withDefault<T extends string | number | boolean>(
   value: NoInfer<T>,
@@ -111,6 +150,14 @@ export function withDefault<T extends string | number | boolean>(
 ): Parameter<T> {
   const schema = { ...parameter.schema, default: value };
   return { ...mapped(parameter, (sent) => sent ?? value), schema };
+}
+
+/** States in the document the bounds that the route keeps. */
+export function bounded<T>(
+  bounds: Pick<ParameterSchema, 'minimum' | 'maximum'>,
+  parameter: Parameter<T>,
+): Parameter<T> {
+  return { ...parameter, schema: { ...parameter.schema, ...bounds } };
 }
 
 /** Converts or checks the value of a parameter. */

@@ -5,6 +5,7 @@ import { BrokerError } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { withBody } from '../../http/body/with-body.ts';
+import type { Reservation } from '../../http/budgets/byte-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { BAD_QUERY, BODY_READ_ERRORS, READ_ERRORS, WRITE_ERRORS } from '../../http/operation.ts';
 import { pathRest, pathSegment } from '../../http/request/target.ts';
@@ -45,6 +46,8 @@ export interface Contract<
   readonly query?: Q;
   readonly body?: Body<B>;
   readonly responses: R;
+  /** A route that is no GET, needs more than `read-only`, and still writes nothing to the log. */
+  readonly submitsNothing?: true;
   /** Beyond those of every read or write. */
   readonly errors?: readonly ErrorCode[];
 }
@@ -60,6 +63,8 @@ export interface Call<P = unknown, Q = unknown, B = unknown> {
   readonly params: P;
   readonly query: Q;
   readonly body: B;
+  /** The memory that was taken for the body, if there is one. */
+  readonly reservation?: Reservation;
 }
 
 interface Handled<
@@ -68,8 +73,8 @@ interface Handled<
   B,
   R extends Responses,
 > extends Contract<On, Q, B, R> {
-  /** A body counts against the control budget until the response is there. `ack`: against that of acks. `brief`: only until it is read. */
-  readonly bodyBudget?: 'ack' | 'brief';
+  /** A body counts against this budget, by default the control budget, until the response is there. `brief`: only until it is read, for a read that waits. */
+  readonly bodyBudget?: 'ackBudget' | 'pushBudget' | 'brief';
   readonly handle: NoInfer<
     (
       call: Call<Readonly<Record<Names<On>, string>>, Values<Q>, B>,
@@ -90,14 +95,17 @@ export function route<
 >({ handle, bodyBudget, ...contract }: Handled<On, Q, B, R>): Unplaced<RouteRecord['handler']> {
   const facts = factsOf(contract);
   const success = Number(Object.keys(contract.responses)[0]);
-  const hasBody = contract.body !== undefined || facts.method === 'POST' || facts.method === 'PUT';
+  // A body that the route does not take is read too, so that its fields are reported.
+  const mayHaveBody =
+    (facts.method === 'POST' || facts.method === 'PUT') && facts.role !== 'public';
+  const hasBody = contract.body !== undefined || mayHaveBody;
 
-  const respond = async (edge: Edge, app: AppContext, write: Write): Promise<Response> => {
-    const { exchange, body: bytes } = write;
-    const params = readParams(exchange, facts);
-    const query = readQuery(exchange, contract.query) as Values<Q>;
-    const body = contract.body?.read(bytes!) as B;
-    const call = { edge, app, exchange, write, params, query, body };
+  const read = (bytes: Uint8Array): B | undefined => contract.body?.read(bytes);
+
+  const respond = async (given: Omit<Call, 'exchange' | 'params' | 'query'>): Promise<Response> => {
+    const [{ edge }, { exchange }] = [given, given.write];
+    const [params, query] = [readParams(exchange, facts), readQuery(exchange, contract.query)];
+    const call = { ...given, exchange, params, query };
     const result = await handle(call as Parameters<typeof handle>[0]);
     if (result instanceof Response) return result;
     return result instanceof Reply
@@ -106,12 +114,18 @@ export function route<
   };
 
   const handler: RouteRecord['handler'] = (edge, app) => async (exchange) => {
-    if (!hasBody) return respond(edge, app, { exchange });
+    if (!hasBody) return respond({ edge, app, write: { exchange }, body: undefined });
     if (bodyBudget === 'brief')
-      return respond(edge, app, { exchange, body: await takeBody(edge, exchange, (it) => it) });
-    const budget = bodyBudget === 'ack' ? edge.ackBudget : edge.controlBudget;
-    return withBody(exchange, { budget, bytesMax: edge.config.bodyBytesMax }, (_, body) =>
-      respond(edge, app, { exchange, body }),
+      return respond({
+        edge,
+        app,
+        write: { exchange },
+        body: await takeBody(edge, exchange, read),
+      });
+    const budget = edge[bodyBudget ?? 'controlBudget'];
+    const bytesMax = contract.body?.bytesMax ?? edge.config.bodyBytesMax;
+    return withBody(exchange, { budget, bytesMax }, (_, body, reservation) =>
+      respond({ edge, app, write: { exchange, body }, body: read(body), reservation }),
     );
   };
   return { ...facts, handler };
@@ -124,7 +138,7 @@ export function route<
 export function rawRoute<H extends (edge: Edge, app: AppContext) => Handler>({
   handler,
   ...contract
-}: Contract & { readonly handler: H }): Unplaced<H> {
+}: Omit<Contract, 'body'> & Pick<RouteFacts, 'body'> & { readonly handler: H }): Unplaced<H> {
   return { ...factsOf(contract), handler };
 }
 
@@ -136,13 +150,15 @@ export function feature<H>(
   return { routes: routes.map((it) => ({ ...placement, ...it })), schemas };
 }
 
-function factsOf(contract: Contract): Omit<Unplaced<never>, 'handler'> {
-  const { on, query, responses, errors = [], ...given } = contract;
+function factsOf(
+  contract: Omit<Contract, 'body'> & Pick<RouteFacts, 'body'>,
+): Omit<Unplaced<never>, 'handler'> {
+  const { on, query, responses, errors = [], submitsNothing, ...given } = contract;
   const { alsoInQuery } = given;
   const [method, path] = on.split(' ') as [RouteFacts['method'], string];
   const parameters = { ...(alsoInQuery && { [alsoInQuery]: inQuery(alsoInQuery) }), ...query };
   const isPublic = given.role === 'public';
-  const isRead = method === 'GET' || given.role === 'read-only';
+  const isRead = method === 'GET' || given.role === 'read-only' || submitsNothing === true;
   const usual = isRead ? (given.body ? BODY_READ_ERRORS : READ_ERRORS) : WRITE_ERRORS;
   return {
     takesIdempotencyKey: !isRead && !isPublic,

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 import { DeadLetter, Destination, OnlyFailedGroup } from './schemas.ts';
 
 /** Dead letters in one step. */
@@ -24,7 +23,7 @@ export const FILTERS = {
 const Text = z.string().min(1);
 
 /** One step of a purge. */
-export const PurgeStepBody = z.strictObject({
+export const DeadLetterPurgeBody = z.strictObject({
   queue: Text.describe(FILTERS.queue),
   consumerGroup: Text.nullish().describe(FILTERS.consumerGroup),
   partition: Text.nullish().describe(FILTERS.partition),
@@ -42,7 +41,7 @@ export const PurgeStepBody = z.strictObject({
 });
 
 /** One step of a redrive. */
-export const RedriveBody = PurgeStepBody.extend({
+export const DeadLetterRedriveBody = DeadLetterPurgeBody.extend({
   onlyFailedGroup: OnlyFailedGroup,
   destination: z.strictObject(Destination).nullish(),
 });
@@ -53,31 +52,21 @@ const Next = z
   .describe('The `cursor` of the next step; null after the last. A step may find nothing.');
 
 /** The matches of one step. */
-export const SearchStep = z.object({ messages: z.array(DeadLetter), next: Next });
+export const DeadLetterSearchStep = z.object({ messages: z.array(DeadLetter), next: Next });
 
 /** The number of matches of one step. */
-export const CountStep = z.object({
+export const DeadLetterCountStep = z.object({
   count: Count,
   next: Next,
   start: z.string().describe('A first `cursor` that leaves out what fails after the count began.'),
 });
 
 /** What one step of a redrive has done. */
-export const RedriveStep = z.object({
+export const DeadLetterRedriveStep = z.object({
   moved: Count,
   duplicates: Count.describe('Dead letters that were kept because their copy exists already.'),
   next: Next,
 });
 
 /** What one step of a purge has done. */
-export const PurgeStep = z.object({ deleted: Count, next: Next });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { DeadLetterPurgeBody: PurgeStepBody, DeadLetterRedriveBody: RedriveBody },
-  responses: {
-    DeadLetterSearchStep: SearchStep,
-    DeadLetterCountStep: CountStep,
-    DeadLetterRedriveStep: RedriveStep,
-    DeadLetterPurgeStep: PurgeStep,
-  },
-};
+export const DeadLetterPurgeStep = z.object({ deleted: Count, next: Next });

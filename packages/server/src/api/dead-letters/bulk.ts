@@ -13,13 +13,19 @@ import {
 } from '@queen-ts/protocol';
 import type { DeadLetterRange, ReplayDeadLetterCommand } from '@queen-ts/protocol';
 import type { z } from 'zod';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { readJsonBody } from '../../http/body/json-body.ts';
-import { objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
-import { PurgeStepBody, RedriveBody, STEP_LIMIT } from './bulk-schemas.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { readState, refuseLongNames, submitCommand } from '../control.ts';
+import { STEP_LIMIT } from './bulk-schemas.ts';
+import type {
+  DeadLetterCountStep,
+  FILTERS,
+  DeadLetterPurgeStep,
+  DeadLetterPurgeBody,
+  DeadLetterRedriveBody,
+  DeadLetterRedriveStep,
+  DeadLetterSearchStep,
+} from './bulk-schemas.ts';
 import { PAGE_BYTES_MAX } from './dead-letters.ts';
 
 /** Payload bytes that one step of a redrive copies, beyond its last dead letter. */
@@ -27,50 +33,46 @@ const REDRIVE_BYTES_MAX = 1024 * 1024;
 
 const NUMBER_MAX = 2 ** 48 - 1;
 
-const FILTER_NAMES = [
-  'queue',
-  'consumerGroup',
-  'partition',
-  'error',
-  'signature',
-  'from',
-  'to',
-  'cursor',
-] as const;
-
-type Filter = { readonly [Name in (typeof FILTER_NAMES)[number]]?: string | null | undefined };
+type Filter = { readonly [Name in keyof typeof FILTERS]?: string | null | undefined };
 
 /** Lists the matches of one step. */
-export async function searchStep(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const order = query.text('order') || 'newest';
-  if (order !== 'newest' && order !== 'oldest') {
+export async function searchStep({
+  edge,
+  query,
+}: Call<unknown, Filter & { limit: number; order: string | undefined }>): Promise<
+  Shown<typeof DeadLetterSearchStep>
+> {
+  const { order = 'newest', limit } = query;
+  if (order !== 'newest' && order !== 'oldest')
     throw new QueryError(`query parameter order must be newest or oldest, not ${shown(order)}`);
-  }
-  const search = { ...searchOfQuery(exchange), isNewestFirst: order === 'newest' };
-  const limit = Math.min(Math.max(1, query.int32('limit') ?? STEP_LIMIT.usual), STEP_LIMIT.max);
+  const search = { ...searchOf(query), isNewestFirst: order === 'newest' };
   const page = { limit, bytesMax: PAGE_BYTES_MAX };
   const found = await readState(edge, (view) => findDeadLetters(view, search, page));
   const { broker, encryption } = edge;
-  const rows = renderDeadLetterRows(found.deadLetters, encryption.opener, broker.calendar);
-  const members = Object.entries({ messages: new Pieces(rows), next: cursorOf(found.rest) });
-  return pacedJson(edge.clock, objectPieces(members));
+  const messages = verbatim(
+    renderDeadLetterRows(found.deadLetters, encryption.opener, broker.calendar),
+  );
+  return { messages, next: cursorOf(found.rest) };
 }
 
 /** Counts the matches of one step. */
-export async function countStep(edge: Edge, exchange: Exchange): Promise<Response> {
-  const search = searchOfQuery(exchange);
+export async function countStep({
+  edge,
+  query,
+}: Call<unknown, Filter>): Promise<Shown<typeof DeadLetterCountStep>> {
+  const search = searchOf(query);
   const { count, searched, rest } = await readState(edge, (view) => countDeadLetters(view, search));
-  return json({ count, next: cursorOf(rest), start: cursorOf({ ...searched, after: 0 }) });
+  return { count, next: cursorOf(rest), start: cursorOf({ ...searched, after: 0 })! };
 }
 
 /** Replays the matches of one step, oldest first. */
-export async function redriveStep(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
-  const request = readJsonBody(RedriveBody, body);
+export async function redriveStep({
+  edge,
+  write,
+  body: request,
+}: Call<unknown, unknown, z.infer<typeof DeadLetterRedriveBody>>): Promise<
+  Shown<typeof DeadLetterRedriveStep>
+> {
   const replay = replayOf(request);
   const search = searchOf(request);
   const page = { limit: request.limit ?? STEP_LIMIT.usual, bytesMax: REDRIVE_BYTES_MAX };
@@ -82,7 +84,7 @@ export async function redriveStep(
       return mustSeal(letter) ? edge.encryption.sealReplay({ letter, command }) : command;
     });
     const command = { kind: 'redrive', queue: request.queue, replays, searched, rest } as const;
-    return submitCommand(edge, { exchange, body }, command);
+    return submitCommand(edge, write, command);
   };
   const outcome = await submit((letter) => letter.isEncrypted).catch((error: unknown) => {
     // The destination encrypts, and these messages were stored before it did or elsewhere.
@@ -90,40 +92,35 @@ export async function redriveStep(
     return submit(() => true);
   });
   const { moved, duplicates } = outcome;
-  return json({ moved, duplicates, next: cursorOf(outcome.rest) });
+  return { moved, duplicates, next: cursorOf(outcome.rest) };
 }
 
 /** Deletes the matches of one step, oldest first. */
-export async function purgeStep(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
-  const request = readJsonBody(PurgeStepBody, body);
+export async function purgeStep({
+  edge,
+  write,
+  body: request,
+}: Call<unknown, unknown, z.infer<typeof DeadLetterPurgeBody>>): Promise<
+  Shown<typeof DeadLetterPurgeStep>
+> {
   const search = searchOf(request);
   const limit = request.limit ?? STEP_LIMIT.usual;
   const found = await readState(edge, (view) => findDeadLetterIds(view, search, limit), 'leader');
   const { ids, rest } = found;
   const command = { kind: 'discard', queue: request.queue, ids, rest } as const;
-  const outcome = await submitCommand(edge, { exchange, body }, command);
-  return json({ deleted: outcome.deleted, next: cursorOf(outcome.rest) });
+  const outcome = await submitCommand(edge, write, command);
+  return { deleted: outcome.deleted, next: cursorOf(outcome.rest) };
 }
 
 /** What all replays of a redrive have in common. */
 function replayOf(
-  request: z.infer<typeof RedriveBody>,
+  request: z.infer<typeof DeadLetterRedriveBody>,
 ): Omit<ReplayDeadLetterCommand, 'id' | 'messageId'> {
   const queue = request.destination?.queue ?? undefined;
   const partition = request.destination?.partition ?? undefined;
   refuseLongNames({ queue: queue ?? request.queue, partition });
   const onlyFailedGroup = request.onlyFailedGroup ?? undefined;
   return { kind: 'replayDeadLetter', queue, partition, onlyFailedGroup };
-}
-
-/** In a query an empty parameter does not filter, as on the other listings. */
-function searchOfQuery(exchange: Exchange): DeadLetterSearch {
-  const query = queryOf(exchange);
-  return searchOf(Object.fromEntries(FILTER_NAMES.map((name) => [name, query.text(name) || null])));
 }
 
 function searchOf(filter: Filter): DeadLetterSearch {

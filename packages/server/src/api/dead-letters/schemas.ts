@@ -12,7 +12,6 @@ import {
   Payload,
   Uuid,
 } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Name = z
   .string()
@@ -149,18 +148,3 @@ export const PurgeRefused = z.object({
   error: z.string(),
   message: z.string(),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { ReplayBody, EditedReplayBody },
-  responses: {
-    DeadLetterList,
-    DeadLetter,
-    ReplayAnswer,
-    ReplayGone,
-    ReplayRefused,
-    DeletedMessage,
-    MessageNotDeleted,
-    PurgeAnswer,
-    PurgeRefused,
-  },
-};

@@ -4,7 +4,6 @@
 import { PUSH_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Payload } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const QueueName = z.string().min(1).max(512).describe('At most 512 bytes, no control characters.');
 const Name = z.string().max(512);
@@ -78,7 +77,7 @@ export const EphemeralAckAnswer = z.object({
 const WindowBuffer = z.strictObject({ ms: Count, count: Count });
 
 /** Options as they are sent. */
-const EphemeralOptions = z.strictObject({
+export const EphemeralOptions = z.strictObject({
   maxBytes: Count.optional().describe('Payload bytes; default 16 MiB.'),
   maxLength: Count.optional().describe('Messages; default 10000.'),
   policy: z.enum(['reject', 'dropOldest']).optional().describe('When full; default `reject`.'),
@@ -176,19 +175,3 @@ export const EphemeralSwitch = z.object({
     .optional()
     .describe('Every node applies the change. Only in responses to changes.'),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { EphemeralPushBody, EphemeralAckBody, EphemeralConfigureBody, EphemeralResetBody },
-  responses: {
-    EphemeralPushAnswer,
-    EphemeralPopAnswer,
-    EphemeralAckAnswer,
-    EphemeralConfigureAnswer,
-    EphemeralOptions,
-    EphemeralResetAnswer,
-    EphemeralDeleteAnswer,
-    EphemeralQueueList,
-    EphemeralDepth,
-    EphemeralSwitch,
-  },
-};

@@ -2,50 +2,36 @@
 
 import {
   findEntity,
-  inErasureOrder,
-  readCopyHolders,
-  readSharedHolders,
   LINK_HOLD_PREFIX,
   LogHolds,
+  readCopyHolders,
+  readSharedHolders,
 } from '@queen-ts/engine';
 import type { EntityPart } from '@queen-ts/engine';
-import { BrokerError, isGranted, QueryError } from '@queen-ts/protocol';
+import { BrokerError, isGranted } from '@queen-ts/protocol';
+import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
-import { queryOf, readState, submitCommand } from '../control.ts';
-import { clientSignal } from '../../http/sockets/delivery.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { readOptionalBody } from '../../http/body/json-body.ts';
-import { queryLimit } from '../../http/request/query-parameters.ts';
-import { json } from '../../http/response/responses.ts';
-import { pathSegment } from '../../http/request/target.ts';
-import { FOUND_LIMITS, whilePresent } from '../find/find.ts';
-import { ClearDisksBody } from './schemas.ts';
-import { partitionOfPath } from '../name-in-query.ts';
+import { clientSignal } from '../../http/sockets/delivery.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { readState, submitCommand } from '../control.ts';
+import { whilePresent } from '../find/find.ts';
+import type { ClearDisksBody, ClearDisksStatus, EraseResult } from './schemas.ts';
 
 /** The search reads all timers and the old part of each topic, so it gets more time than other requests. */
 const TIMEOUT_MS = 3_600_000;
 
 const NOTHING = { messages: 0, deadLetters: 0, timers: 0, streamKeys: 0, traces: 0 };
 
-/** Lists what each queue holds under a partition name. */
-export async function showEntity(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const name = query.text('name') ?? '';
-  if (name === '') throw new QueryError('set the query parameter name to the name of a partition');
-  const limit = queryLimit(query, FOUND_LIMITS);
-  const parts = await search(edge, exchange, name, {
-    queue: query.text('queue') || undefined,
-    limit: limit + 1,
-  });
-  const ordered = await readState(edge, (view) => inErasureOrder(view, name, parts));
-  const queues = ordered.slice(0, limit).map(({ queue, counts }) => ({ queue, ...counts }));
-  return json({ name, queues, truncated: parts.length > limit });
-}
-
-/** `DELETE /api/v1/resources/queues/:queue/partitions/:partition`. */
-export async function erase(edge: Edge, exchange: Exchange): Promise<Response> {
-  const at = { queue: pathSegment(exchange, 4), partition: partitionOfPath(exchange, 6) };
-  const keepsCopies = queryOf(exchange).boolean('keepCopies') === true;
+/** Erases a partition, and its copies in the queues that read it. */
+export async function erase({
+  edge,
+  exchange,
+  params: at,
+  query: { keepCopies: keepsCopies },
+}: Call<Record<'queue' | 'partition', string>, { keepCopies: boolean }>): Promise<
+  Shown<typeof EraseResult>
+> {
   const holders = await readState(edge, (view) => readCopyHolders(view, at.queue), 'leader');
   const isOwn = (queue: string): boolean => isGranted(edge.access?.grants, queue);
   const kept = new Set([...holders.others, ...holders.same.filter((it) => !isOwn(it))]);
@@ -69,7 +55,7 @@ export async function erase(edge: Edge, exchange: Exchange): Promise<Response> {
   // A route may have made a copy, or a timer may have fired, between the first check and the erasure.
   if (!keepsCopies && holders.same.length > 0)
     await refuseShared(edge, exchange, at.partition, await readShared());
-  return json({ success: true, ...at, erased: counts !== undefined, ...(counts ?? NOTHING) });
+  return { success: true, ...at, erased: counts !== undefined, ...(counts ?? NOTHING) };
 }
 
 /** Throws `has_copies` if one of these queues, which hold messages from elsewhere too, has anything of the entity. */
@@ -119,8 +105,10 @@ async function eraseIn(
 }
 
 /** Asks every member to clear its files. Each call asks again, so a member that has restarted is not left out. */
-export async function clearDisks(edge: Edge, body: Uint8Array): Promise<Response> {
-  const sent = readOptionalBody(ClearDisksBody, body);
+export async function clearDisks(
+  edge: Edge,
+  sent: z.infer<typeof ClearDisksBody> | undefined,
+): Promise<Shown<typeof ClearDisksStatus>> {
   const { closedIndex, behind } = await readState(
     edge,
     function* (view) {
@@ -140,7 +128,7 @@ export async function clearDisks(edge: Edge, body: Uint8Array): Promise<Response
   }
   const { reports, nodesMissing } = await edge.monitor.gather('clearDisks', { index });
   const nodesPending = reports.filter(({ report }) => !report).map(({ nodeId }) => nodeId);
-  return json({
+  return {
     index,
     done: nodesPending.length + nodesMissing.length === 0,
     nodesPending,
@@ -148,10 +136,10 @@ export async function clearDisks(edge: Edge, body: Uint8Array): Promise<Response
     ...(behind.length > 0 && {
       standbysBehind: behind.map((it) => it.slice(LINK_HOLD_PREFIX.length)),
     }),
-  });
+  };
 }
 
-async function search(
+export async function search(
   edge: Edge,
   exchange: Exchange,
   name: string,

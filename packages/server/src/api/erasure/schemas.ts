@@ -2,9 +2,8 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
-const EntityPart = z
+export const EntityPart = z
   .object({
     queue: z.string(),
     messages: Count.describe('Stored messages, whether or not they were consumed.'),
@@ -54,8 +53,3 @@ export const ClearDisksStatus = z
       ),
   })
   .describe('How far the members have come in clearing removed data from their disks.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { ClearDisksBody },
-  responses: { EntityPart, FoundEntity, EraseResult, ClearDisksStatus },
-};

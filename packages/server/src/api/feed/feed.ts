@@ -19,10 +19,8 @@ import {
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
-import { readJsonBody } from '../../http/body/json-body.ts';
 import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
 import type { ResponseRoom } from '../../http/budgets/response-room.ts';
-import type { Exchange } from '../../http/exchange.ts';
 import { warn } from '../../http/input/warn.ts';
 import {
   JSON_TYPE,
@@ -32,8 +30,9 @@ import {
   sized,
 } from '../../http/response/responses.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
-import { readState, takeBody } from '../control.ts';
-import { FeedBody } from './schemas.ts';
+import type { Call } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import type { FeedBody } from './schemas.ts';
 import { queueTest, shardTest } from './selection.ts';
 
 const RECORDS = { absent: 1000, max: 10_000 };
@@ -50,9 +49,13 @@ const LARGE_BYTES = 4 * 1024 * 1024;
 const TURN_POLL_MS = 20;
 
 /** Reads a page, and waits for a message if the body asks for that. */
-export async function serveFeed(edge: Edge, exchange: Exchange): Promise<Response> {
+export async function serveFeed({
+  edge,
+  exchange,
+  body,
+}: Call<unknown, unknown, z.infer<typeof FeedBody>>): Promise<Response> {
   const { broker, clock, caller } = edge;
-  const body = await takeBody(edge, exchange, (bytes) => readJsonBody(FeedBody, bytes));
+
   if (body.since != null && body.from == null)
     warn(exchange, ignoredValue('since only filters: send from:"earliest" to read older messages'));
   const outgoing = exchange.env?.outgoing;

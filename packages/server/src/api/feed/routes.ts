@@ -1,30 +1,24 @@
 // The route of the feed.
 
-import { BODY_READ_ERRORS, KEY_ERRORS } from '../../http/operation.ts';
+import { KEY_ERRORS } from '../../http/operation.ts';
+import { feature, returns, route, takes } from '../contract/index.ts';
 import { MESSAGE_ID, MICROSECONDS, PARTITION_ID, QUEUE_ID } from '../examples.ts';
-import type { Feature, RouteRecord } from '../route.ts';
 import { serveFeed } from './feed.ts';
-import { FeedBody, FeedPage, SCHEMAS } from './schemas.ts';
+import * as schemas from './schemas.ts';
 
-const FEED: RouteRecord = {
-  method: 'POST',
-  path: '/api/v1/feed',
-  section: 'Reads by offset',
-  role: 'read-only',
-  scope: 'tenant',
-  id: 'feed',
-  summary: 'Reads the pushes to all queues in commit order, without a cursor or lease.',
-  description: 'Reads this node’s replica. A page can be empty before the end: go on from `next`.',
-  body: {
-    schema: FeedBody,
-    isRequired: true,
-    examples: { 'large orders': { from: 'earliest', queues: ['orders'], where: 'data.total > 5' } },
-  },
-  responses: {
-    200: {
-      description: 'A page.',
-      schema: FeedPage,
-      example: {
+export const FEED_API = feature({ section: 'Reads by offset', scope: 'tenant', schemas }, [
+  route({
+    on: 'POST /api/v1/feed',
+    id: 'feed',
+    role: 'read-only',
+    summary: 'Reads the pushes to all queues in commit order, without a cursor or lease.',
+    description:
+      'Reads this node’s replica. A page can be empty before the end: go on from `next`.',
+    body: takes(schemas.FeedBody, {
+      'large orders': { from: 'earliest', queues: ['orders'], where: 'data.total > 5' },
+    }),
+    responses: {
+      200: returns(schemas.FeedPage, {
         entries: [
           {
             position: 4711,
@@ -45,11 +39,10 @@ const FEED: RouteRecord = {
         resolvedTs: MICROSECONDS,
         clusterId: QUEUE_ID,
         removedThrough: { orders: 1200 },
-      },
+      }),
     },
-  },
-  errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'bad_where', 'feed_reset', 'standby'],
-  handler: (edge) => (exchange) => serveFeed(edge, exchange),
-};
-
-export const FEED_API: Feature = { routes: [FEED], schemas: SCHEMAS };
+    errors: [...KEY_ERRORS, 'bad_where', 'feed_reset', 'standby'],
+    bodyBudget: 'brief',
+    handle: serveFeed,
+  }),
+]);

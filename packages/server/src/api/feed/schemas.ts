@@ -12,7 +12,6 @@ import {
   Uuid,
   Where,
 } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const QueueNames = z.array(z.string().min(1)).max(256).nullish();
 
@@ -53,7 +52,7 @@ export const FeedBody = z.strictObject({
     ),
 });
 
-const FeedEntry = z.object({
+export const FeedEntry = z.object({
   position: Count.describe('The log index of the write. Several messages can share one.'),
   kind: z.literal('push'),
   queue: z.string(),
@@ -87,5 +86,3 @@ export const FeedPage = z.object({
       'The queues that have lost a message at or after `from`, each with the newest such position.',
     ),
 });
-
-export const SCHEMAS: NamedSchemas = { requests: { FeedBody }, responses: { FeedPage, FeedEntry } };

@@ -2,62 +2,54 @@
 // bounded step, and its response names the cursor of the next, so the client can stop at any time.
 
 import type { CancelSignal } from '@queen-ts/cluster';
+import { findMessages } from '@queen-ts/engine';
 import type { MessageSearch, Read, SearchPosition } from '@queen-ts/engine';
-import { findMessages, findPartitions } from '@queen-ts/engine';
 import {
   BrokerError,
   containsText,
-  partitionIdText,
   QueryError,
   renderMessageRows,
   shown,
 } from '@queen-ts/protocol';
-import type { QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
-import { queryInstant, queryLimit } from '../../http/request/query-parameters.ts';
+import { parameter } from '../contract/index.ts';
+import type { Call, Shown, Values } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { messageSource } from '../messages/messages.ts';
-
-/** Rows of one response. */
-export const FOUND_LIMITS = { limitDefault: 100, limitMax: 1000 } as const;
+import type { FoundMessages } from './schemas.ts';
 
 /** The phase, then pairs of a partition number and an offset: the position, and the matches of the lookup. */
 const CURSOR = /^[is]\d{1,15}-\d{1,15}(\.\d{1,15}-\d{1,15})*$/;
 const PARTITION_NUMBER_MAX = 2 ** 48 - 1;
 
+/** What to search for. */
+export const SEARCH = {
+  transactionId: parameter.filter('The exact transaction id. Set this or `text`.'),
+  text: parameter.filter('Part of the payload’s JSON, in any case.'),
+  queue: parameter.filter('Filter by queue.'),
+  partition: parameter.filter('Filter by partition name.'),
+  from: parameter.instant('Only messages pushed at or after this time.'),
+  to: parameter.instant('Only messages pushed at or before this time.'),
+  cursor: parameter.mapped(parameter.filter('The `next` of the previous step.'), positionOf),
+  limit: parameter.limit(100, 1000),
+};
+
 /** Lists the matches of one step. */
-export async function findMessagesStep(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const search = readSearch(edge, query);
+export async function findMessagesStep({
+  edge,
+  exchange,
+  query,
+}: Call<unknown, Values<typeof SEARCH>>): Promise<Shown<typeof FoundMessages>> {
+  const search = searchOf(edge, query);
   const outgoing = exchange.env?.outgoing;
   const client = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const found = await readState(edge, (view) => whilePresent(client, findMessages(view, search)));
   if (found === undefined) throw new BrokerError('timeout', 'the client has closed its connection');
-  const { messages, scanned, skipped, next } = found;
-  const rows = new Pieces(renderMessageRows(messages, messageSource(edge)));
-  const members = { messages: rows, scanned, skipped, next: cursorOf(next) };
-  return pacedJson(edge.clock, objectPieces(Object.entries(members)));
-}
-
-/** Lists the partitions that have exactly the given name. */
-export async function findPartitionsByName(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const name = query.text('name') ?? '';
-  if (name === '') throw new QueryError('set the query parameter name to the name of a partition');
-  const limit = queryLimit(query, FOUND_LIMITS);
-  const found = await readState(edge, (view) => findPartitions(view, name, limit + 1));
-  const partitions = found.slice(0, limit).map(({ queue, number, messages, lastWriteUs }) => ({
-    queue,
-    partition: name,
-    partitionId: partitionIdText(number),
-    messages,
-    lastWriteAt: lastWriteUs === 0 ? null : edge.broker.calendar.formatUs(lastWriteUs),
-  }));
-  return json({ partitions, truncated: found.length > limit });
+  const { scanned, skipped, next } = found;
+  const messages = verbatim(renderMessageRows(found.messages, messageSource(edge)));
+  return { messages, scanned, skipped, next: cursorOf(next) };
 }
 
 /** Runs a read until it ends or its client leaves. */
@@ -73,26 +65,23 @@ export function* whilePresent<T>(
   return undefined;
 }
 
-function readSearch({ broker, encryption }: Edge, query: QueryReader): MessageSearch {
-  const transactionId = query.text('transactionId') ?? '';
-  const text = query.text('text') ?? '';
-  if ((transactionId === '') === (text === '')) {
+function searchOf({ broker, encryption }: Edge, query: Values<typeof SEARCH>): MessageSearch {
+  const { transactionId, text, queue = '', partition = '', from, to, limit } = query;
+  if ((transactionId === undefined) === (text === undefined))
     throw new QueryError('set exactly one of the query parameters transactionId and text');
-  }
-  const [fromUs, toUs] = [queryInstant(query, 'from'), queryInstant(query, 'to')];
   return {
-    queue: query.text('queue') ?? '',
-    partition: query.text('partition') ?? '',
-    fromUs: fromUs === undefined ? 0 : broker.calendar.logUs(fromUs),
-    toUs: toUs === undefined ? Infinity : broker.calendar.logUs(toUs),
-    sought: text === '' ? transactionId : containsText(text, encryption.opener),
-    limit: queryLimit(query, FOUND_LIMITS),
-    position: positionOf(query.text('cursor') ?? ''),
+    queue,
+    partition,
+    fromUs: from === undefined ? 0 : broker.calendar.logUs(from),
+    toUs: to === undefined ? Infinity : broker.calendar.logUs(to),
+    sought: transactionId ?? containsText(text!, encryption.opener),
+    limit,
+    position: query.cursor,
   };
 }
 
-function positionOf(cursor: string): SearchPosition | undefined {
-  if (cursor === '') return undefined;
+function positionOf(cursor: string | undefined): SearchPosition | undefined {
+  if (cursor === undefined) return undefined;
   const pairs = cursor
     .slice(1)
     .split('.')

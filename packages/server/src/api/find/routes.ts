@@ -1,84 +1,69 @@
 // Routes that find messages and partitions.
 
+import { findPartitions } from '@queen-ts/engine';
+import { partitionIdText } from '@queen-ts/protocol';
+import { KEY_ERRORS } from '../../http/operation.ts';
+import { feature, parameter, returns, route } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { MICROSECONDS, PARTITION_ID } from '../examples.ts';
-import {
-  BAD_QUERY,
-  KEY_ERRORS,
-  pageParameters,
-  READ_ERRORS,
-  textFilter,
-} from '../../http/operation.ts';
-import type { QueryParameter } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { findMessagesStep, findPartitionsByName, FOUND_LIMITS } from './find.ts';
-import { FoundMessages, FoundPartitions, SCHEMAS } from './schemas.ts';
+import { findMessagesStep, SEARCH } from './find.ts';
+import * as schemas from './schemas.ts';
 
-const FIND = { method: 'GET', role: 'read-only', scope: 'tenant', section: 'Messages' } as const;
+const FIND = { role: 'read-only' } as const;
 
-const LIMIT = pageParameters(FOUND_LIMITS).filter(({ name }) => name === 'limit');
-
-function timeFilter(name: string, description: string): QueryParameter {
-  return { name, description, schema: { type: 'string', format: 'date-time' } };
-}
-
-const ROUTES: readonly RouteRecord[] = [
-  {
+export const FIND_API = feature({ section: 'Messages', scope: 'tenant', schemas }, [
+  route({
     ...FIND,
-    path: '/api/v1/find/messages',
+    on: 'GET /api/v1/find/messages',
     id: 'findMessages',
     summary: 'Finds retained messages by transaction id or by text in their payload.',
     description:
       'A request is one bounded step, and may find nothing. Repeat it with `cursor` until `next` is ' +
       'null. Partitions are searched in the order of their creation, each from its oldest message on.',
-    query: [
-      textFilter('transactionId', 'The exact transaction id. Set this or `text`.'),
-      textFilter('text', 'Part of the payload’s JSON, in any case.'),
-      textFilter('queue', 'Filter by queue.'),
-      textFilter('partition', 'Filter by partition name.'),
-      timeFilter('from', 'Only messages pushed at or after this time.'),
-      timeFilter('to', 'Only messages pushed at or before this time.'),
-      textFilter('cursor', 'The `next` of the previous step.'),
-      ...LIMIT,
-    ],
     responses: {
-      200: {
-        description: 'The matches of this step.',
-        schema: FoundMessages,
-        example: { messages: [], scanned: 4032, skipped: 0, next: 's17-250' },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.FoundMessages,
+        { messages: [], scanned: 4032, skipped: 0, next: 's17-250' },
+        'The matches of this step.',
+      ),
     },
-    errors: [...READ_ERRORS, ...KEY_ERRORS],
-    handler: (edge) => (exchange) => findMessagesStep(edge, exchange),
-  },
-  {
+    errors: KEY_ERRORS,
+    query: SEARCH,
+    handle: findMessagesStep,
+  }),
+  route({
     ...FIND,
-    path: '/api/v1/find/partitions',
+    on: 'GET /api/v1/find/partitions',
     id: 'findPartitions',
     summary: 'Finds the partitions of one name in all queues.',
-    query: [{ ...textFilter('name', 'The exact name.'), isRequired: true }, ...LIMIT],
     responses: {
-      200: {
-        description: 'The partitions.',
-        schema: FoundPartitions,
-        example: {
-          partitions: [
-            {
-              queue: 'orders',
-              partition: 'cust-42',
-              partitionId: PARTITION_ID,
-              messages: 18,
-              lastWriteAt: MICROSECONDS,
-            },
-          ],
-          truncated: false,
-        },
-      },
-      400: BAD_QUERY,
+      200: returns(schemas.FoundPartitions, {
+        partitions: [
+          {
+            queue: 'orders',
+            partition: 'cust-42',
+            partitionId: PARTITION_ID,
+            messages: 18,
+            lastWriteAt: MICROSECONDS,
+          },
+        ],
+        truncated: false,
+      }),
     },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => findPartitionsByName(edge, exchange),
-  },
-];
-
-export const FIND_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    query: {
+      name: parameter.required('The exact name.', 'the name of a partition'),
+      limit: SEARCH.limit,
+    },
+    async handle({ edge, query: { name, limit } }) {
+      const found = await readState(edge, (view) => findPartitions(view, name, limit + 1));
+      const partitions = found.slice(0, limit).map(({ queue, number, messages, lastWriteUs }) => ({
+        queue,
+        partition: name,
+        partitionId: partitionIdText(number),
+        messages,
+        lastWriteAt: lastWriteUs === 0 ? null : edge.broker.calendar.formatUs(lastWriteUs),
+      }));
+      return { partitions, truncated: found.length > limit };
+    },
+  }),
+]);

@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { Count, Microseconds, PartitionId } from '../fields.ts';
 import { MessageRow } from '../messages/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** One step of a search. */
 export const FoundMessages = z
@@ -32,8 +31,3 @@ export const FoundPartitions = z
     truncated: z.boolean().describe('More queues than `limit` have such a partition.'),
   })
   .describe('The partitions that have a name, oldest queue first.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: { FoundMessages, FoundPartitions },
-};

@@ -1,14 +1,11 @@
 // GET /auth/me: what the node reads from the caller's token. Any valid token may ask, also one without a role.
 
 import { HEADER_LIMITS_DEFAULT } from '@queen-ts/protocol';
-import type { z } from 'zod';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
+import { ANONYMOUS } from '../../http/request/principal.ts';
 import { isConfined } from '../../security/auth/claims.ts';
 import type { Identity } from '../../security/auth/claims.ts';
-import { ANONYMOUS } from '../../http/request/principal.ts';
 import { withHeaderTenant } from '../../security/auth/tenant-header.ts';
-import type { Handler } from '../route.ts';
+import type { Call, Shown } from '../contract/index.ts';
 import type { Caller } from './schemas.ts';
 
 const UNRESTRICTED: Identity = {
@@ -17,25 +14,25 @@ const UNRESTRICTED: Identity = {
   expiresAtSeconds: Infinity,
 };
 
-export function meHandler({ accessControl, config }: Edge): Handler {
+export async function showCaller({
+  edge: { accessControl, config },
+  exchange,
+}: Call): Promise<Shown<typeof Caller>> {
   const authEnabled = accessControl.authenticator !== undefined;
   const { countMax, bytesMax } = config.headerLimits ?? HEADER_LIMITS_DEFAULT;
   const pushLimits = { bodyBytes: config.bodyBytesMax, headers: countMax, headerBytes: bytesMax };
-  return async (exchange) => {
-    const identity = authEnabled ? await accessControl.identify(exchange) : UNRESTRICTED;
-    const { principal, roles, expiresAtSeconds } = identity;
-    const { tenant } = config.trustsTenantHeader
-      ? withHeaderTenant(exchange, principal)
-      : principal;
-    return json({
-      authEnabled,
-      subject: principal.subject,
-      roles: [...roles],
-      tenant,
-      grants: principal.grants === undefined ? null : [...principal.grants],
-      clusterAccess: !isConfined(principal),
-      expiresAt: expiresAtSeconds === Infinity ? null : expiresAtSeconds,
-      pushLimits,
-    } satisfies z.infer<typeof Caller>);
+
+  const identity = authEnabled ? await accessControl.identify(exchange) : UNRESTRICTED;
+  const { principal, roles, expiresAtSeconds } = identity;
+  const { tenant } = config.trustsTenantHeader ? withHeaderTenant(exchange, principal) : principal;
+  return {
+    authEnabled,
+    subject: principal.subject,
+    roles: [...roles],
+    tenant,
+    grants: principal.grants === undefined ? null : [...principal.grants],
+    clusterAccess: !isConfined(principal),
+    expiresAt: expiresAtSeconds === Infinity ? null : expiresAtSeconds,
+    pushLimits,
   };
 }

@@ -1,7 +1,6 @@
 // The body of GET /auth/me.
 
 import { z } from 'zod';
-import type { NamedSchemas } from '../route.ts';
 
 /** The caller's identity, as the node sees it. */
 export const Caller = z
@@ -23,5 +22,3 @@ export const Caller = z
       ),
   })
   .describe('The caller as the broker identifies it.');
-
-export const SCHEMAS: NamedSchemas = { requests: {}, responses: { Caller } };

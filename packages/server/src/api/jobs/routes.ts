@@ -1,58 +1,21 @@
 // Routes that submit, read, list and change jobs.
 
-import { JOB_STATES } from '@queen-ts/protocol';
-import {
-  BAD_QUERY,
-  BODY_READ_ERRORS,
-  KEY_ERRORS,
-  READ_ERRORS,
-  STORE_ERRORS,
-  WRITE_ERRORS,
-  flagParameter,
-  textFilter,
-} from '../../http/operation.ts';
+import { countJobsIn, readJob, readJobPage, readJobsById } from '@queen-ts/engine';
+import { JOB_STATES, QueryError } from '@queen-ts/protocol';
+import { KEY_ERRORS, STORE_ERRORS } from '../../http/operation.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
 import { EVENT_STREAM } from '../../http/watch/event-source.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import { feature, parameter, returns, route, takes, takesBytes } from '../contract/index.ts';
+import { readState, requireCapability, submitCommand } from '../control.ts';
+import { requireGrants } from '../tenancy/require-grants.ts';
 import { TOKEN_PARAMETER } from '../watch/stream.ts';
-import {
-  JOB_PAGE,
-  JOB_WAIT_MS,
-  countJobs,
-  listJobs,
-  showJob,
-  showJobs,
-  showResults,
-} from './reads.ts';
-import {
-  CancelledJob,
-  ChangedJob,
-  FINISHED_STATES,
-  JobCompletionBody,
-  JobDetail,
-  JobList,
-  JobProgressBody,
-  JobResults,
-  JobStepBody,
-  JobTotals,
-  JobsBody,
-  JobsById,
-  ReadJobsBody,
-  RemovedJobs,
-  RetriedJob,
-  SCHEMAS,
-  SubmittedChildren,
-  SubmittedJobs,
-} from './schemas.ts';
+import { awaitEnd, JOB_WAIT_MS, requireReadGrant, showResults } from './reads.ts';
+import { jobJson, jobsResponse } from './render.ts';
+import * as schemas from './schemas.ts';
 import { watchJob } from './watch.ts';
-import { cancelJob, removeJobs, reportHandler, retryJob, submitHandler } from './writes.ts';
-
-const PATH = '/api/v1/jobs';
-const ONE = `${PATH}/:jobId`;
-const JOBS = { scope: 'tenant', section: 'Jobs' } as const;
-const READ = { ...JOBS, method: 'GET', role: 'read-only', openTo: 'clients' } as const;
-const WRITE = { ...JOBS, method: 'POST', role: 'read-write', takesIdempotencyKey: true } as const;
-
-const JOB_READ_ERRORS = [...READ_ERRORS, ...KEY_ERRORS] as const;
+import { currentJob, report, retryJob, submitJobs } from './writes.ts';
+const READ = { role: 'read-only', openTo: 'clients' } as const;
+const WRITE = { role: 'read-write' } as const;
 const JOB_STORE_ERRORS = [
   ...STORE_ERRORS,
   'payload_too_large',
@@ -60,12 +23,6 @@ const JOB_STORE_ERRORS = [
   'state_full',
 ] as const;
 const REPORT_ERRORS = [...JOB_STORE_ERRORS, 'job_not_found', 'job_not_held'] as const;
-
-const QUEUE = textFilter('queue', 'Only the jobs of this queue.');
-const PARTITIONS = [
-  textFilter('partition', 'Only the jobs under this partition name.'),
-  textFilter('partitionPrefix', "Only the jobs whose partition's name starts with this."),
-];
 
 const ID = 'fe64892557ff4kq0c71z141z3';
 const LEASE_ID = '019b76da-a800-7000-8000-000000000000';
@@ -89,198 +46,238 @@ const COMPLETED = {
   result: RESULT,
 };
 
-const ROUTES: readonly RouteRecord[] = [
-  {
+/** The routes and schemas of jobs. */
+const FILTER = {
+  queue: parameter.filter('Only the jobs of this queue.'),
+  partition: parameter.filter('Only the jobs under this partition name.'),
+  partitionPrefix: parameter.filter("Only the jobs whose partition's name starts with this."),
+};
+
+export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
+  route({
     ...WRITE,
-    path: PATH,
+    on: 'POST /api/v1/jobs',
+    id: 'submitJobs',
     role: 'write-only',
     openTo: 'clients',
     input: { createsNames: true, unsupported: ['expectedOffset'], reviewsBodyOnDemand: true },
-    id: 'submitJobs',
     summary: 'Submits jobs in order, each by itself.',
     description:
       'A job is a message with a record. A pop starts it, and its ack completes it and may bring a `result`.',
-    body: {
-      schema: JobsBody,
-      isRequired: true,
-      examples: { one: { jobs: [{ queue: 'reports', payload: { pages: 4 } }] } },
-    },
+    body: takesBytes(schemas.JobsBody, {
+      one: { jobs: [{ queue: 'reports', payload: { pages: 4 } }] },
+    }),
     responses: {
-      201: {
-        description: 'One result per job.',
-        schema: SubmittedJobs,
-        example: { jobs: [{ id: ID, created: true }] },
-      },
+      201: returns(
+        schemas.SubmittedJobs,
+        { jobs: [{ id: ID, created: true }] },
+        'One result per job.',
+      ),
     },
     errors: [...JOB_STORE_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
-    handler: (edge) => submitHandler(edge, 'jobs'),
-  },
-  {
+    bodyBudget: 'pushBudget',
+    handle: (call) => submitJobs(call),
+  }),
+  route({
     ...READ,
-    path: PATH,
+    on: 'GET /api/v1/jobs',
     id: 'listJobs',
     summary: 'Lists jobs, newest first.',
-    query: [
-      QUEUE,
-      textFilter('state', `One of ${JOB_STATES.join(', ')}.`),
-      ...PARTITIONS,
-      textFilter('parent', 'Only the children of this job, from all its steps.'),
-      {
-        name: 'retrying',
-        description: 'Only the open jobs with a failed attempt.',
-        schema: { type: 'boolean', default: false },
-      },
-      textFilter('after', 'The `next` of the previous page.'),
-      {
-        name: 'limit',
-        description: `Page size, clamped to the range 1 to ${JOB_PAGE.limitMax}.`,
-        schema: { type: 'integer', default: JOB_PAGE.limitDefault },
-      },
-    ],
     responses: {
-      200: {
-        description:
-          'A page. It ends early at 4 MiB or after a long search, so one with `next` may be empty.',
-        schema: JobList,
-        example: { jobs: [WAITING] },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.JobList,
+        { jobs: [WAITING] },
+        'A page. It ends early at 4 MiB or after a long search, so one with `next` may be empty.',
+      ),
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby'],
-    handler: (edge) => (exchange) => listJobs(edge, exchange),
-  },
-  {
+    errors: [...KEY_ERRORS, 'job_not_found', 'standby'],
+    query: {
+      ...FILTER,
+      state: parameter.mapped(parameter.filter(`One of ${JOB_STATES.join(', ')}.`), (sent) =>
+        stateOf(sent, JOB_STATES),
+      ),
+      parent: parameter.filter('Only the children of this job, from all its steps.'),
+      retrying: parameter.flag('Only the open jobs with a failed attempt.'),
+      after: parameter.mapped(parameter.filter('The `next` of the previous page.'), (sent) => {
+        if (sent === undefined || /^\d{1,16}$/.test(sent))
+          return Number(sent ?? Number.MAX_SAFE_INTEGER);
+        throw new QueryError('query parameter after must be the "next" of the previous page');
+      }),
+      limit: parameter.limit(100, 1000),
+    },
+    async handle({ edge, query: { after: before, ...filter } }) {
+      if (filter.parent !== undefined && filter.partition !== undefined)
+        throw new QueryError(
+          'the query parameters parent and partition exclude each other: omit one',
+        );
+      requireReadGrant(edge, filter.queue, filter.partition);
+      const { jobs, next } = await readState(
+        edge,
+        (view) => readJobPage(view, { ...filter, before }),
+        'leader',
+      );
+      return jobsResponse(edge, jobs, { next: next?.toString() });
+    },
+  }),
+  route({
     ...WRITE,
-    method: 'DELETE',
-    path: PATH,
-    role: 'admin',
+    on: 'DELETE /api/v1/jobs',
     id: 'removeJobs',
+    role: 'admin',
     summary: "Removes the records of a queue's finished jobs, with their results.",
-    query: [
-      { ...QUEUE, isRequired: true },
-      ...PARTITIONS,
-      textFilter('state', `One of ${FINISHED_STATES.join(', ')}. Default: all of these.`),
-      {
-        name: 'olderThanSeconds',
-        description: 'Only the jobs that ended at least this long ago.',
-        schema: { type: 'integer', default: 0 },
-      },
-    ],
     responses: {
-      200: {
-        description: 'Their messages and dead letters stay.',
-        schema: RemovedJobs,
-        example: { removed: 3, kept: 0 },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.RemovedJobs,
+        { removed: 3, kept: 0 },
+        'Their messages and dead letters stay.',
+      ),
     },
-    errors: WRITE_ERRORS,
-    handler: (edge) => (exchange) => removeJobs(edge, exchange),
-  },
-  {
+    query: {
+      // An empty or unreadable filter is refused, because ignoring it would remove more.
+      queue: parameter.required(
+        FILTER.queue.description,
+        'the queue whose finished jobs you want to remove',
+      ),
+      partition: parameter.mapped(parameter.text(FILTER.partition.description), notEmpty),
+      partitionPrefix: parameter.mapped(
+        parameter.text(FILTER.partitionPrefix.description),
+        notEmpty,
+      ),
+      state: parameter.mapped(
+        parameter.text(`One of ${schemas.FINISHED_STATES.join(', ')}. Default: all of these.`),
+        (sent) => stateOf(sent, schemas.FINISHED_STATES, ': cancel an open job first'),
+      ),
+      olderThanSeconds: parameter.withDefault(
+        0,
+        parameter.digits(
+          'Only the jobs that ended at least this long ago.',
+          9,
+          'a whole number from 0 to 999999999',
+        ),
+      ),
+    },
+    async handle({ edge, write, query: { olderThanSeconds, ...filter } }) {
+      if ((filter.partition ?? filter.partitionPrefix) !== undefined)
+        await requireCapability(edge, 'partitionRemovals', 'removing jobs by partition');
+      const command = {
+        kind: 'removeJobs',
+        ...filter,
+        olderThanUs: olderThanSeconds * 1_000_000,
+      } as const;
+      const { removed, kept } = await submitCommand(edge, write, command);
+      return { removed, kept };
+    },
+  }),
+  route({
     ...READ,
-    path: `${PATH}/counts`,
-    mountPath: ONE,
+    on: 'GET /api/v1/jobs/counts',
     id: 'countJobs',
+    mountPath: '/api/v1/jobs/:jobId',
     summary: 'Counts jobs by state.',
-    query: [QUEUE, ...PARTITIONS],
     responses: {
-      200: {
-        description: 'The records that have not expired.',
-        schema: JobTotals,
-        example: {
-          counts: Object.fromEntries(JOB_STATES.map((state) => [state, 0])),
-          leaseExpired: 0,
-        },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.JobTotals,
+        { counts: Object.fromEntries(JOB_STATES.map((state) => [state, 0])), leaseExpired: 0 },
+        'The records that have not expired.',
+      ),
     },
-    errors: [...READ_ERRORS],
-    handler: (edge) => (exchange) => countJobs(edge, exchange),
-  },
-  {
+    query: FILTER,
+    handle({ edge, query }) {
+      requireReadGrant(edge, query.queue, query.partition);
+      return readState(edge, (view) => countJobsIn(view, query), 'leader');
+    },
+  }),
+  route({
     ...READ,
-    method: 'POST',
-    path: `${PATH}/read`,
-    mountPath: ONE,
+    on: 'POST /api/v1/jobs/read',
     id: 'readJobs',
+    mountPath: '/api/v1/jobs/:jobId',
     summary: 'Reads many jobs, or waits until one of them ends.',
-    body: { schema: ReadJobsBody, isRequired: true, examples: { wait: { ids: [ID], wait: true } } },
     responses: {
-      200: {
-        description: 'Beyond 4 MiB, ids are in neither list: ask for them again.',
-        schema: JobsById,
-        example: { jobs: [COMPLETED], missing: [] },
-      },
+      200: returns(
+        schemas.JobsById,
+        { jobs: [COMPLETED], missing: [] },
+        'Beyond 4 MiB, ids are in neither list: ask for them again.',
+      ),
     },
-    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'standby'],
-    handler: (edge) => (exchange) => showJobs(edge, exchange),
-  },
-  {
+    errors: [...KEY_ERRORS, 'standby'],
+    body: takes(schemas.ReadJobsBody, { wait: { ids: [ID], wait: true } }),
+    bodyBudget: 'brief',
+    async handle({ edge, exchange, body }) {
+      const ids = [...new Set(body.ids)];
+      const { jobs, missing } = await (body.wait === true
+        ? awaitEnd(edge, exchange, ids, body.timeout ?? undefined)
+        : readState(edge, (view) => readJobsById(view, ids, false), 'leader'));
+      return jobsResponse(edge, jobs, { missing });
+    },
+  }),
+  route({
     ...READ,
-    path: ONE,
+    on: 'GET /api/v1/jobs/:jobId',
     id: 'getJob',
     summary: 'Reads a job, or waits for its end.',
-    query: [
-      flagParameter('wait', 'Waits until the job has ended.'),
-      {
-        name: 'timeout',
-        description: `Of the wait, in milliseconds; at most ${JOB_WAIT_MS.max}.`,
-        schema: { type: 'integer', default: JOB_WAIT_MS.default },
-      },
-      flagParameter('payload', 'Adds the payload and headers of its message.'),
-    ],
-    responses: {
-      200: {
-        description: 'The job. After a timeout it is still open.',
-        schema: JobDetail,
-        example: COMPLETED,
-      },
-      400: BAD_QUERY,
+    query: {
+      wait: parameter.flag('Waits until the job has ended.'),
+      timeout: parameter.withDefault(
+        JOB_WAIT_MS.default,
+        parameter.unsigned(`Of the wait, in milliseconds; at most ${JOB_WAIT_MS.max}.`),
+      ),
+      payload: parameter.flag('Adds the payload and headers of its message.'),
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby'],
-    handler: (edge) => (exchange) => showJob(edge, exchange),
-  },
-  {
+    responses: {
+      200: returns(schemas.JobDetail, COMPLETED, 'The job. After a timeout it is still open.'),
+    },
+    errors: [...KEY_ERRORS, 'job_not_found', 'standby'],
+    async handle({ edge, exchange, params: { jobId }, query: { wait, timeout, payload } }) {
+      if (wait) await awaitEnd(edge, exchange, [jobId], timeout);
+      const found = await readState(
+        edge,
+        (view) => readJob(view, jobId, payload),
+        wait ? 'node' : 'leader',
+      );
+      const { queue: name, partition } = found.message ?? found.job;
+      if (payload) requireGrants(edge, [{ kind: 'queue', op: 'read', name, partition }]);
+      return verbatim(jobJson(edge, found));
+    },
+  }),
+  route({
     ...READ,
-    path: `${ONE}/results`,
+    on: 'GET /api/v1/jobs/:jobId/results',
     id: 'getJobResults',
     summary: "Reads the results of a job's dependencies, or of the children of its latest step.",
-    query: [
-      {
-        name: 'from',
-        description:
-          'Asks for a page of about 4 MiB, from this position on. Without it, the results may total 64 MiB.',
-        schema: { type: 'integer' },
-      },
-      {
-        name: 'step',
-        description:
-          'The `jobStep` of the delivery. Without it, a job that has dependencies gets their results in every step.',
-        schema: { type: 'integer' },
-      },
-    ],
-    responses: {
-      200: {
-        description: 'In the order of `dependsOn` or `children`, with null where there is none.',
-        schema: JobResults,
-        example: { results: [RESULT] },
-      },
-      400: BAD_QUERY,
+    query: {
+      from: parameter.digits(
+        'Asks for a page of about 4 MiB, from this position on. Without it, the results may total 64 MiB.',
+        4,
+        '0, or the "next" of the previous page',
+      ),
+      step: parameter.integer(
+        'The `jobStep` of the delivery. Without it, a job that has dependencies gets their results in every step.',
+      ),
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found', 'job_not_held', 'standby', 'too_large'],
-    handler: (edge) => (exchange) => showResults(edge, exchange),
-  },
-  {
+    responses: {
+      200: returns(
+        schemas.JobResults,
+        { results: [RESULT] },
+        'In the order of `dependsOn` or `children`, with null where there is none.',
+      ),
+    },
+    errors: [...KEY_ERRORS, 'job_not_found', 'job_not_held', 'standby', 'too_large'],
+    handle: showResults,
+  }),
+  route({
     ...READ,
-    path: `${ONE}/watch`,
+    on: 'GET /api/v1/jobs/:jobId/watch',
     id: 'watchJob',
     summary: 'Sends the status of a job as server-sent events, until its end.',
     countsOwnResponse: true,
-    query: [
-      TOKEN_PARAMETER,
-      flagParameter('wait', 'With `false`, the response ends after the current status.', true),
-    ],
+    query: {
+      ...TOKEN_PARAMETER,
+      wait: parameter.withDefault(
+        true,
+        parameter.boolean('With `false`, the response ends after the current status.'),
+      ),
+    },
     responses: {
       200: {
         description: 'An unnamed event for each new status, and the event `end` after the last.',
@@ -288,117 +285,128 @@ const ROUTES: readonly RouteRecord[] = [
         example: `id: open\ndata: ${JSON.stringify(WAITING)}\n\n`,
       },
       204: { description: '`Last-Event-ID` names the end of the job, so an `EventSource` stops.' },
-      400: BAD_QUERY,
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found', 'overloaded', 'standby'],
-    handler: (edge) => (exchange) => watchJob(edge, exchange),
-  },
-  {
+    errors: [...KEY_ERRORS, 'job_not_found', 'overloaded', 'standby'],
+    handle: watchJob,
+  }),
+  route({
     ...WRITE,
-    path: `${ONE}/cancel`,
-    openTo: 'clients',
+    on: 'POST /api/v1/jobs/:jobId/cancel',
     id: 'cancelJob',
+    openTo: 'clients',
     summary: 'Cancels a job, so that it is not delivered any more.',
-    query: [
-      flagParameter('force', 'Also ends the lease that holds it, so that its partition goes on.'),
-    ],
-    responses: {
-      200: {
-        description: '`cancelled` is false if it had ended in another way.',
-        schema: CancelledJob,
-        example: { cancelled: true, job: { ...WAITING, state: 'cancelled', finishedAt: TIME } },
-      },
-      400: BAD_QUERY,
+    query: {
+      force: parameter.flag('Also ends the lease that holds it, so that its partition goes on.'),
     },
-    errors: [...WRITE_ERRORS, ...KEY_ERRORS, 'job_not_found'],
-    handler: (edge) => (exchange) => cancelJob(edge, exchange),
-  },
-  {
+    responses: {
+      200: returns(
+        schemas.CancelledJob,
+        { cancelled: true, job: { ...WAITING, state: 'cancelled', finishedAt: TIME } },
+        '`cancelled` is false if it had ended in another way.',
+      ),
+    },
+    errors: [...KEY_ERRORS, 'job_not_found'],
+    async handle({ edge, write, params: { jobId: id }, query }) {
+      const command = {
+        kind: 'changeJob',
+        id,
+        action: 'cancel',
+        force: query.force || undefined,
+      } as const;
+      const { state } = await submitCommand(edge, write, command);
+      return { cancelled: state === 'cancelled', job: await currentJob(edge, id) };
+    },
+  }),
+  route({
     ...WRITE,
-    path: `${ONE}/retry`,
+    on: 'POST /api/v1/jobs/:jobId/retry',
     id: 'retryJob',
     summary: 'Runs a failed job again, or the failed children of a parent.',
-    query: [flagParameter('dependents', 'Also opens the jobs again that have failed with it.')],
+    query: { dependents: parameter.flag('Also opens the jobs again that have failed with it.') },
     responses: {
-      200: {
-        description:
-          '`retried` is false if the job has not failed, has lost its message, has a failed dependency, or an open job has its key.',
-        schema: RetriedJob,
-        example: { retried: true, job: WAITING },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.RetriedJob,
+        { retried: true, job: WAITING },
+        '`retried` is false if the job has not failed, has lost its message, has a failed dependency, or an open job has its key.',
+      ),
     },
     errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'maintenance', 'job_not_found'],
-    handler: (edge) => (exchange) => retryJob(edge, exchange),
-  },
-  {
+    handle: retryJob,
+  }),
+  route({
     ...WRITE,
-    path: `${ONE}/progress`,
-    openTo: 'clients',
+    on: 'POST /api/v1/jobs/:jobId/progress',
     id: 'reportJobProgress',
-    summary: 'Stores the progress of a job that the caller holds.',
-    body: {
-      schema: JobProgressBody,
-      isRequired: true,
-      examples: { half: { progress: 0.5, leaseId: LEASE_ID } },
-    },
-    responses: {
-      200: {
-        description: 'A job that has ended stays as it is, and its worker should stop.',
-        schema: ChangedJob,
-        example: { state: 'running' },
-      },
-    },
-    errors: REPORT_ERRORS,
-    handler: (edge) => reportHandler(edge, 'progress'),
-  },
-  {
-    ...WRITE,
-    path: `${ONE}/complete`,
     openTo: 'clients',
-    id: 'completeJob',
-    summary: 'Completes a job that the caller holds or has acked, apart from its ack.',
-    body: {
-      schema: JobCompletionBody,
-      isRequired: true,
-      examples: { result: { result: RESULT, leaseId: LEASE_ID } },
-    },
+    summary: 'Stores the progress of a job that the caller holds.',
+    body: takesBytes(schemas.JobProgressBody, { half: { progress: 0.5, leaseId: LEASE_ID } }),
     responses: {
-      200: {
-        description:
-          'A job that has ended stays as it is, except that a completed one gets a missing result.',
-        schema: ChangedJob,
-        example: { state: 'completed' },
-      },
+      200: returns(
+        schemas.ChangedJob,
+        { state: 'running' },
+        'A job that has ended stays as it is, and its worker should stop.',
+      ),
     },
     errors: REPORT_ERRORS,
-    handler: (edge) => reportHandler(edge, 'complete'),
-  },
-  {
+    bodyBudget: 'ackBudget',
+    handle: (call) => report(call, 'progress'),
+  }),
+  route({
     ...WRITE,
-    path: `${ONE}/children`,
+    on: 'POST /api/v1/jobs/:jobId/complete',
+    id: 'completeJob',
+    openTo: 'clients',
+    summary: 'Completes a job that the caller holds or has acked, apart from its ack.',
+    body: takesBytes(schemas.JobCompletionBody, { result: { result: RESULT, leaseId: LEASE_ID } }),
+    responses: {
+      200: returns(
+        schemas.ChangedJob,
+        { state: 'completed' },
+        'A job that has ended stays as it is, except that a completed one gets a missing result.',
+      ),
+    },
+    errors: REPORT_ERRORS,
+    bodyBudget: 'ackBudget',
+    handle: (call) => report(call, 'complete'),
+  }),
+  route({
+    ...WRITE,
+    on: 'POST /api/v1/jobs/:jobId/children',
+    id: 'submitJobChildren',
     openTo: 'clients',
     input: { createsNames: true, unsupported: ['expectedOffset'], reviewsBodyOnDemand: true },
-    id: 'submitJobChildren',
     summary: 'Ends a step of a job that the caller holds, which then waits for these children.',
     description:
       'It takes the place of the ack, and stores all children or none. When they have ended, the job is delivered again with `jobStep`.',
-    body: {
-      schema: JobStepBody,
-      isRequired: true,
-      examples: { one: { leaseId: LEASE_ID, children: [{ queue: 'pages', payload: { n: 1 } }] } },
-    },
+    body: takesBytes(schemas.JobStepBody, {
+      one: { leaseId: LEASE_ID, children: [{ queue: 'pages', payload: { n: 1 } }] },
+    }),
     responses: {
-      201: {
-        description: 'A repeat under the same lease or receipt returns the same children.',
-        schema: SubmittedChildren,
-        example: { children: [{ id: ID, created: true }] },
-      },
+      201: returns(
+        schemas.SubmittedChildren,
+        { children: [{ id: ID, created: true }] },
+        'A repeat under the same lease or receipt returns the same children.',
+      ),
     },
     errors: [...REPORT_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
-    handler: (edge) => submitHandler(edge, 'children'),
-  },
-];
+    bodyBudget: 'pushBudget',
+    handle: (call) => submitJobs(call, call.params.jobId),
+  }),
+]);
 
-/** The routes and schemas of jobs. */
-export const JOBS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+function stateOf<T extends string>(
+  sent: string | undefined,
+  states: readonly T[],
+  advice = '',
+): T | undefined {
+  const state = states.find((it) => it === sent);
+  if (state === sent) return state;
+  throw new QueryError(`query parameter state must be one of ${states.join(', ')}${advice}`);
+}
+
+function notEmpty(sent: string | undefined, name: string): string | undefined {
+  if (sent !== '') return sent;
+  throw new QueryError(
+    `query parameter ${name} is empty: omit it to remove the jobs of all partitions`,
+  );
+}

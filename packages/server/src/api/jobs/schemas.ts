@@ -3,7 +3,6 @@
 import { JOB_LIMITS, JOB_STATES } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Headers, Microseconds, Payload, SentHeaders, SentPriority } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const State = z.enum(JOB_STATES);
 
@@ -215,28 +214,3 @@ export const JobResults = z.object({
   step: Count.optional().describe('The step that gets these results; absent for step 0.'),
   next: Count.optional().describe('The `from` of the next page; absent on the last.'),
 });
-
-/** The schemas by their names in the OpenAPI document. */
-export const SCHEMAS: NamedSchemas = {
-  requests: {
-    JobSubmission,
-    JobsBody,
-    ReadJobsBody,
-    JobProgressBody,
-    JobCompletionBody,
-    JobStepBody,
-  },
-  responses: {
-    SubmittedJobs,
-    SubmittedChildren,
-    JobDetail,
-    JobsById,
-    JobList,
-    JobTotals,
-    ChangedJob,
-    CancelledJob,
-    RetriedJob,
-    RemovedJobs,
-    JobResults,
-  },
-};

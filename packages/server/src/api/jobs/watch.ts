@@ -7,21 +7,23 @@ import { BrokerError } from '@queen-ts/protocol';
 import type { Writable } from 'node:stream';
 import type { Edge } from '../../edge.ts';
 import { requestHeader } from '../../http/exchange.ts';
-import type { Exchange } from '../../http/exchange.ts';
 import { ClientPresence } from '../../http/sockets/delivery.ts';
 import { HEARTBEAT, HEARTBEAT_SECONDS, STREAM_HEADERS } from '../../http/watch/event-source.ts';
-import { queryOf, readState } from '../control.ts';
+import type { Call } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { expiryUsOf, streamResponse } from '../watch/stream.ts';
-import { jobIdOf } from './reads.ts';
 import { jobJson } from './render.ts';
 
 /** The least time between two reads of an open job. */
 const READ_GAP_US = 250_000;
 
 /** Sends the status of a job until its end. */
-export async function watchJob(edge: Edge, exchange: Exchange): Promise<Response> {
-  const id = jobIdOf(exchange);
-  const waits = queryOf(exchange).boolean('wait') ?? true;
+export async function watchJob({
+  edge,
+  exchange,
+  params: { jobId: id },
+  query: { wait: waits },
+}: Call<{ jobId: string }, { wait: boolean }>): Promise<Response> {
   const first = await readState(edge, (view) => readWatchedJob(view, id), 'leader');
   // An EventSource reconnects after every 200, and only another status stops it.
   if (first.hasEnded && requestHeader(exchange, 'last-event-id') === endIdOf(first))

@@ -1,40 +1,15 @@
 // Shows the consumer groups of the Kafka port. Any node does, also one that has the port off.
 
+import { readKafkaGroup, readKafkaLag } from '@queen-ts/engine';
 import type { EngineView, KafkaGroupLag, Read } from '@queen-ts/engine';
-import { readKafkaGroup, readKafkaGroupPage, readKafkaLag } from '@queen-ts/engine';
 import { assignedPartitions } from '@queen-ts/kafka/consumer-protocol';
-import { BrokerError, shown } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { pathSegment } from '../../http/request/target.ts';
-import { pageOf } from '../timers/reads.ts';
+import type { Shown } from '../contract/index.ts';
+import type { KafkaGroupDetail, KafkaGroupRow } from './schemas.ts';
 
-/** The position in `/api/v1/kafka/groups/:group`. */
-const GROUP_SEGMENT = 4;
-
-/** Lists groups by name. */
-export async function listKafkaGroups(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const page = { queue: query.text('queue') || undefined, ...pageOf(query) };
-  const { groups, isTruncated } = await readState(edge, (view) => readKafkaGroupPage(view, page));
-  return json({
-    groups: groups.map(rowOf),
-    truncated: isTruncated,
-    nextAfter: isTruncated ? groups.at(-1)!.group : null,
-  });
-}
-
-/** Shows the group of the path. To a caller without grants for its topics, it does not exist. */
-export async function showKafkaGroup(edge: Edge, exchange: Exchange): Promise<Response> {
-  const name = pathSegment(exchange, GROUP_SEGMENT);
-  const detail = await readState(edge, (view) => readDetail(view, name));
-  if (detail !== undefined) return json(detail);
-  throw new BrokerError('kafka_group_not_found', `there is no Kafka group ${shown(name)}`);
-}
-
-function* readDetail(view: EngineView, name: string): Read<object | undefined> {
+export function* readDetail(
+  view: EngineView,
+  name: string,
+): Read<Shown<typeof KafkaGroupDetail> | undefined> {
   const group = yield* readKafkaGroup(view, name);
   if (typeof group === 'string') return undefined;
   const { topics, partitions, isTruncated } = yield* readKafkaLag(view, name);
@@ -59,14 +34,14 @@ function* readDetail(view: EngineView, name: string): Read<object | undefined> {
       clientHost,
     })),
     partitions: partitions.map(({ queue, partition, offset = null, endOffset, lag = null }) => {
-      const memberId = owners.get(queue)![partition];
+      const memberId = owners.get(queue)![partition]!;
       return { queue, partition, offset, endOffset, lag, memberId };
     }),
     truncated: isTruncated,
   };
 }
 
-function rowOf(view: KafkaGroupLag): object {
+export function rowOf(view: KafkaGroupLag): Shown<typeof KafkaGroupRow> {
   const { group, type, state, generation, protocolType, protocol, memberCount, topics } = view;
   const lag = topics.reduce((sum, topic) => sum + topic.lag, 0);
   return { group, type, state, generation, protocolType, protocol, memberCount, lag, topics };

@@ -1,18 +1,13 @@
 // Routes that show the consumer groups of the Kafka port.
 
-import { BAD_QUERY, READ_ERRORS, textFilter } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { PAGE } from '../timers/routes.ts';
-import { listKafkaGroups, showKafkaGroup } from './kafka-groups.ts';
-import { KafkaGroupDetail, KafkaGroupList, SCHEMAS } from './schemas.ts';
-
-const PATH = '/api/v1/kafka/groups';
-const READ = {
-  scope: 'tenant',
-  section: 'Consumer groups',
-  method: 'GET',
-  role: 'read-only',
-} as const;
+import { readKafkaGroupPage } from '@queen-ts/engine';
+import { BrokerError, shown } from '@queen-ts/protocol';
+import { feature, parameter, returns, route } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import { PAGE } from '../timers/reads.ts';
+import { readDetail, rowOf } from './kafka-groups.ts';
+import * as schemas from './schemas.ts';
+const READ = { role: 'read-only' } as const;
 
 const ROW = {
   group: 'billing',
@@ -33,37 +28,44 @@ const DETAIL = {
   truncated: false,
 };
 
-const ROUTES: readonly RouteRecord[] = [
-  {
+export const KAFKA_GROUPS_API = feature({ section: 'Consumer groups', scope: 'tenant', schemas }, [
+  route({
     ...READ,
-    path: PATH,
+    on: 'GET /api/v1/kafka/groups',
     id: 'listKafkaGroups',
     summary: 'Lists the Kafka consumer groups with their lag.',
     description: 'They are separate from the groups of workers, even under one name.',
-    query: [
-      textFilter('queue', 'Only the groups that read this topic, and only their lag in it.'),
-      ...PAGE,
-    ],
     responses: {
-      200: {
-        description: 'A page of groups.',
-        schema: KafkaGroupList,
-        example: { groups: [ROW], truncated: false, nextAfter: null },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.KafkaGroupList,
+        { groups: [ROW], truncated: false, nextAfter: null },
+        'A page of groups.',
+      ),
     },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => listKafkaGroups(edge, exchange),
-  },
-  {
+    query: {
+      queue: parameter.filter('Only the groups that read this topic, and only their lag in it.'),
+      ...PAGE,
+    },
+    async handle({ edge, query }) {
+      const { groups, isTruncated } = await readState(edge, (view) =>
+        readKafkaGroupPage(view, query),
+      );
+      const nextAfter = isTruncated ? groups.at(-1)!.group : null;
+      return { groups: groups.map(rowOf), truncated: isTruncated, nextAfter };
+    },
+  }),
+  route({
     ...READ,
-    path: `${PATH}/:group`,
+    on: 'GET /api/v1/kafka/groups/:group',
     id: 'showKafkaGroup',
     summary: 'Shows a Kafka consumer group with its members and partitions.',
-    responses: { 200: { description: 'The group.', schema: KafkaGroupDetail, example: DETAIL } },
-    errors: [...READ_ERRORS, 'kafka_group_not_found'],
-    handler: (edge) => (exchange) => showKafkaGroup(edge, exchange),
-  },
-];
-
-export const KAFKA_GROUPS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    responses: { 200: returns(schemas.KafkaGroupDetail, DETAIL) },
+    errors: ['kafka_group_not_found'],
+    description: 'To a caller without grants for its topics, it does not exist.',
+    async handle({ edge, params: { group } }) {
+      const detail = await readState(edge, (view) => readDetail(view, group));
+      if (detail !== undefined) return detail;
+      throw new BrokerError('kafka_group_not_found', `there is no Kafka group ${shown(group)}`);
+    },
+  }),
+]);

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Topic = z.object({
   queue: z.string(),
@@ -11,7 +10,7 @@ const Topic = z.object({
   ),
 });
 
-const KafkaGroupRow = z
+export const KafkaGroupRow = z
   .object({
     group: z.string(),
     type: z
@@ -64,8 +63,3 @@ export const KafkaGroupList = z
     nextAfter: z.string().nullable().describe('Pass it as `after` for the next page.'),
   })
   .describe('A page of Kafka consumer groups, by name.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: { KafkaGroupRow, KafkaGroupDetail, KafkaGroupList },
-};

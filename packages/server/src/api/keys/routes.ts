@@ -1,30 +1,29 @@
 // The routes of keys and client tokens.
 
-import type { Edge } from '../../edge.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { BODY_READ_ERRORS, READ_ERRORS, WRITE_ERRORS } from '../../http/operation.ts';
-import { bodyHandler } from '../control.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import { formatUuid } from '@queen-ts/base';
+import { RESULT_ROW_BYTES } from '@queen-ts/engine';
+import { auditChange } from '../../security/auth/audit.ts';
+import type { Policy } from '../../security/keys/policy.ts';
+import { feature, Reply, route, takes } from '../contract/index.ts';
+import { reserveResponse } from '../tenancy/within-shares.ts';
 import {
-  blockSubject,
-  createKey,
-  listBlocks,
-  listKeys,
-  revokeKey,
-  rotateKey,
-  setPolicy,
-  unblockSubject,
+  changeKey,
+  checkedText,
+  creationOf,
+  formatDate,
+  hashOf,
+  policyOf,
+  subjectOf,
+  tableOf,
+  tenantOf,
+  warningOf,
 } from './keys.ts';
 import * as schemas from './schemas.ts';
-import { mintHandler } from './tokens.ts';
+import { mint, TOKEN_BODY } from './tokens.ts';
 
-const OPERATOR = { role: 'admin', scope: 'cluster', section: 'Keys and client tokens' } as const;
+const OPERATOR = { role: 'admin' } as const;
 
-const CHANGE = {
-  ...OPERATOR,
-  takesIdempotencyKey: true,
-  errors: [...WRITE_ERRORS, 'not_configured', 'key_unknown'],
-} as const;
+const CHANGE = { ...OPERATOR, errors: ['not_configured', 'key_unknown'] } as const;
 
 const CHANGED = {
   200: { description: 'Every node applies it within about a second.', schema: schemas.KeyChanged },
@@ -36,47 +35,26 @@ const POLICY = {
 };
 const key_hash = '5e'.repeat(32);
 
-function withWrite(
-  handle: (edge: Edge, write: { exchange: Exchange; body: Uint8Array }) => Promise<Response>,
-): RouteRecord['handler'] {
-  return (edge) => bodyHandler(edge, (exchange, body) => handle(edge, { exchange, body }));
-}
-
-const ROUTES: readonly RouteRecord[] = [
-  {
+export const KEYS_API = feature({ section: 'Keys and client tokens', scope: 'cluster', schemas }, [
+  route({
     ...OPERATOR,
-    openTo: 'keys',
-    method: 'POST',
-    path: '/api/v1/tokens',
+    on: 'POST /api/v1/tokens',
     id: 'mintToken',
+    submitsNothing: true,
+    openTo: 'keys',
     summary: 'Mints a client token for one subject.',
     description: 'The caller is a key, or an admin that names one. The token is not stored.',
-    body: {
-      schema: schemas.TokenBody,
-      isRequired: true,
-      examples: { 'one order': { sub: 'order-1001', ttlSeconds: 600 } },
-    },
     responses: { 201: { description: 'The token.', schema: schemas.ClientToken } },
-    errors: [
-      ...BODY_READ_ERRORS,
-      'invalid_request',
-      'key_unknown',
-      'key_ambiguous',
-      'not_configured',
-    ],
-    handler: mintHandler,
-  },
-  {
+    errors: ['invalid_request', 'key_unknown', 'key_ambiguous', 'not_configured'],
+    body: TOKEN_BODY,
+    handle: mint,
+  }),
+  route({
     ...CHANGE,
-    method: 'POST',
-    path: '/api/cp/keys',
+    on: 'POST /api/cp/keys',
     id: 'createKey',
     summary: 'Registers a key by the hash of its secret.',
-    body: {
-      schema: schemas.KeyBody,
-      isRequired: true,
-      examples: { shop: { name: 'shop', key_hash, ...POLICY } },
-    },
+    body: takes(schemas.KeyBody, { shop: { name: 'shop', key_hash, ...POLICY } }),
     responses: {
       200: {
         description: 'A key has this hash already. Nothing was changed.',
@@ -84,86 +62,127 @@ const ROUTES: readonly RouteRecord[] = [
       },
       201: { description: 'The key is new.', schema: schemas.KeyCreated },
     },
-    handler: withWrite(createKey),
-  },
-  {
+    async handle(call) {
+      const { edge, exchange, body } = call;
+      const change = creationOf(body);
+      auditChange(exchange, { tenant: change.tenant, name: change.name, grants: body.grants });
+      const { id, existed } = await changeKey(call, formatUuid(edge.ids.mint(1)), change);
+      const created = { id, existed, ...warningOf(body) };
+      return existed ? created : new Reply(201, created);
+    },
+  }),
+  route({
     ...OPERATOR,
-    method: 'GET',
-    path: '/api/cp/keys',
+    on: 'GET /api/cp/keys',
     id: 'listKeys',
     summary: 'Lists the keys that are not revoked, oldest first.',
     responses: {
       200: { description: 'None while authentication is off.', schema: schemas.KeyList },
     },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => listKeys(edge, exchange),
-  },
-  {
+    async handle({ edge, exchange }) {
+      const { keys, blocks } = await tableOf(edge);
+      const bytes = keys.reduce((sum, { policy }) => sum + RESULT_ROW_BYTES + policy.length, 0);
+      await reserveResponse(edge, exchange, bytes);
+      const blocksOf = Map.groupBy(blocks, ({ id }) => id);
+      const listed = keys
+        .filter(({ signingKey }) => signingKey !== '')
+        .map(({ id, tenant, name, hash, policy, createdUs }) => ({
+          id,
+          cluster_id: tenant,
+          name,
+          key_hash: hash,
+          ...(JSON.parse(policy) as Policy),
+          created_at: formatDate(createdUs),
+          blocked: blocksOf.get(id)?.length ?? 0,
+        }));
+      return { keys: listed };
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'PUT',
-    path: '/api/cp/keys/:keyId/policy',
+    on: 'PUT /api/cp/keys/:keyId/policy',
     id: 'setKeyPolicy',
     summary: 'Replaces the grants and limits of a key, also for the tokens that it has minted.',
-    body: { schema: schemas.KeyPolicyBody, isRequired: true, examples: { policy: POLICY } },
+    body: takes(schemas.KeyPolicyBody, { policy: POLICY }),
     responses: CHANGED,
-    handler: withWrite(setPolicy),
-  },
-  {
+    async handle(call) {
+      const policy = policyOf(call.body);
+      auditChange(call.exchange, call.body);
+      await changeKey(call, call.params.keyId, { op: 'policy', policy });
+      return { ok: true, ...warningOf(call.body) };
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'POST',
-    path: '/api/cp/keys/:keyId/rotate',
+    on: 'POST /api/cp/keys/:keyId/rotate',
     id: 'rotateKey',
     summary: 'Replaces the secret of a key. Its tokens stay valid.',
-    body: {
-      schema: schemas.RotateKeyBody,
-      isRequired: true,
-      examples: { 'an hour of grace': { key_hash, grace_seconds: 3600 } },
-    },
+    body: takes(schemas.RotateKeyBody, { 'an hour of grace': { key_hash, grace_seconds: 3600 } }),
     responses: CHANGED,
-    handler: withWrite(rotateKey),
-  },
-  {
+    async handle(call) {
+      const [hash, graceSeconds] = [hashOf(call.body), call.body.grace_seconds];
+      await changeKey(call, call.params.keyId, { op: 'rotate', hash, graceSeconds });
+      return { ok: true };
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'DELETE',
-    path: '/api/cp/keys/:keyId',
+    on: 'DELETE /api/cp/keys/:keyId',
     id: 'revokeKey',
     summary: 'Revokes a key and all its tokens.',
     responses: { 200: { description: 'The key is revoked.', schema: schemas.KeyRevoked } },
-    handler: (edge) => (exchange) => revokeKey(edge, exchange),
-  },
-  {
+    async handle(call) {
+      const { existed } = await changeKey(call, call.params.keyId, { op: 'revoke' });
+      return { ok: true, already_revoked: existed };
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'POST',
-    path: '/api/cp/keys/:keyId/blocks',
+    on: 'POST /api/cp/keys/:keyId/blocks',
     id: 'blockSubject',
     summary: 'Refuses the tokens of one subject, and mints none for it.',
-    body: {
-      schema: schemas.BlockBody,
-      isRequired: true,
-      examples: { block: { sub: 'order-1001', reason: 'a leaked link' } },
-    },
+    body: takes(schemas.BlockBody, { block: { sub: 'order-1001', reason: 'a leaked link' } }),
     responses: CHANGED,
-    handler: withWrite(blockSubject),
-  },
-  {
+    async handle(call) {
+      const sub = subjectOf(call.body.sub);
+      const reason = call.body.reason ? checkedText('reason', call.body.reason, 256) : '';
+      auditChange(call.exchange, { sub, reason });
+      await changeKey(call, call.params.keyId, { op: 'block', sub, reason });
+      return { ok: true };
+    },
+  }),
+  route({
     ...CHANGE,
-    method: 'DELETE',
-    path: '/api/cp/keys/:keyId/blocks/:sub',
+    on: 'DELETE /api/cp/keys/:keyId/blocks/:sub',
     id: 'unblockSubject',
     summary: 'Ends the block of a subject.',
     responses: { 200: { description: 'The subject is not blocked.', schema: schemas.Unblocked } },
-    handler: (edge) => (exchange) => unblockSubject(edge, exchange),
-  },
-  {
+    async handle(call) {
+      const { keyId, sub } = call.params;
+      const { existed } = await changeKey(call, keyId, { op: 'unblock', sub: subjectOf(sub) });
+      return { ok: true, existed };
+    },
+  }),
+  route({
     ...OPERATOR,
-    method: 'GET',
-    path: '/api/cp/clusters/:tenant/blocks',
+    on: 'GET /api/cp/clusters/:tenant/blocks',
     id: 'listBlocks',
     summary: "Lists the blocks of a tenant's keys.",
     responses: { 200: { description: 'Oldest first.', schema: schemas.BlockList } },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => listBlocks(edge, exchange),
-  },
-];
-
-export const KEYS_API: Feature = { routes: ROUTES, schemas: schemas.SCHEMAS };
+    async handle({ edge, exchange, params }) {
+      const tenant = tenantOf(params.tenant);
+      const { keys, blocks } = await tableOf(edge);
+      const ids = new Set(keys.flatMap((key) => (key.tenant === tenant ? key.id : [])));
+      const own = blocks.filter(({ id }) => ids.has(id));
+      await reserveResponse(edge, exchange, own.length * RESULT_ROW_BYTES);
+      return {
+        blocks: own.map(({ id, sub, reason, atUs }) => ({
+          key: id,
+          sub,
+          reason: reason || null,
+          at: formatDate(atUs),
+        })),
+      };
+    },
+  }),
+]);

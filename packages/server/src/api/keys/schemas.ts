@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { WrittenGrant } from '../../security/keys/policy.ts';
 import { Count, Microseconds, Uuid } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const DAY_SECONDS = 86_400;
 
@@ -109,8 +108,3 @@ export const ClientToken = z.object({
   expiresAt: Microseconds,
   expiresIn: Count.describe('In seconds.'),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { KeyBody, KeyPolicyBody, RotateKeyBody, BlockBody, TokenBody, WrittenGrant },
-  responses: { KeyCreated, KeyChanged, KeyRevoked, Unblocked, KeyList, BlockList, ClientToken },
-};

@@ -3,35 +3,37 @@
 import { BrokerError } from '@queen-ts/protocol';
 import type { StoredKey } from '@queen-ts/protocol';
 import type { z } from 'zod';
-import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
-import { withBody } from '../../http/body/with-body.ts';
-import type { Exchange } from '../../http/exchange.ts';
 import { principalOf } from '../../http/request/principal.ts';
-import { json } from '../../http/response/responses.ts';
 import { AccessError } from '../../security/auth/access-error.ts';
 import { signToken } from '../../security/keys/clients.ts';
 import type { KeyCopy } from '../../security/keys/key-copy.ts';
 import { checkGrants, separatorIn } from '../../security/keys/policy.ts';
 import type { Policy } from '../../security/keys/policy.ts';
-import type { Handler } from '../route.ts';
+import { takes } from '../contract/index.ts';
+import type { Call, Shown } from '../contract/index.ts';
 import { formatDate, keysOf, subjectOf } from './keys.ts';
 import { TokenBody } from './schemas.ts';
+import type { ClientToken } from './schemas.ts';
 
 const BODY_BYTES_MAX = 64 * 1024;
 /** The token must fit into a header line, of which nginx allows 8 KiB. */
 const ALLOW_BYTES_MAX = 4096;
 const TTL_SECONDS_DEFAULT = 3600;
 
-/** Creates the handler. */
-export function mintHandler(edge: Edge): Handler {
-  const admission = { budget: edge.controlBudget, bytesMax: BODY_BYTES_MAX };
-  return (exchange) =>
-    withBody(exchange, admission, (_exchange, body) => mint(edge, exchange, body));
-}
+/** The body. Its errors have Queen MQ's code for this route. */
+export const TOKEN_BODY = {
+  ...takes(TokenBody, { 'one order': { sub: 'order-1001', ttlSeconds: 600 } }),
+  bytesMax: BODY_BYTES_MAX,
+  read: readRequest,
+};
 
-async function mint(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  const { sub, allow, ttlSeconds, key: named } = readRequest(body);
+export async function mint({
+  edge,
+  exchange,
+  body,
+}: Call<unknown, unknown, z.infer<typeof TokenBody>>): Promise<Shown<typeof ClientToken>> {
+  const { sub, allow, ttlSeconds, key: named } = body;
   const keys = keysOf(edge);
   const key = await keyOf(keys, principalOf(exchange).session?.keyId, named);
   const { grants, token_ttl_max_s: ttlMax } = JSON.parse(key.policy) as Policy;
@@ -49,7 +51,7 @@ async function mint(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<R
   const iat = Math.floor(edge.clock.wallUs() / 1e6);
   const exp = iat + expiresIn;
   const token = await signToken(key, { sub, allow, iat, exp });
-  return json({ token, sub, key: key.id, expiresAt: formatDate(exp * 1e6), expiresIn }, 201);
+  return { token, sub, key: key.id, expiresAt: formatDate(exp * 1e6), expiresIn };
 }
 
 function readRequest(body: Uint8Array): z.infer<typeof TokenBody> {

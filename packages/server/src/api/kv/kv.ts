@@ -1,7 +1,7 @@
 // The handlers of KV. Reads are commands too: the leader's clock decides what has expired.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { readKvNamespaces, readKvRows } from '@queen-ts/engine';
+import { readKvRows } from '@queen-ts/engine';
 import {
   BrokerError,
   Findings,
@@ -16,71 +16,59 @@ import {
 import type { KvOp, KvOutcome, KvPrecondition, Outcome } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
-import { json, jsonBytes } from '../../http/response/responses.ts';
-import { bodyHandler, readState } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { reportFindings } from '../../http/input/warn.ts';
+import { rawQuery } from '../../http/request/target.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
+import type { Rendered } from '../../http/response/paced-json.ts';
+import { jsonBytes } from '../../http/response/responses.ts';
+import type { Call } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { requestOptions } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
-import { pathRest, pathSegment, rawQuery } from '../../http/request/target.ts';
-import type { Handler } from '../route.ts';
 import { guardProtectedRow } from './protected-row.ts';
 import { takeReadRoom } from './read-room.ts';
 import { isUnconditional } from './read-size.ts';
 
-/** Positions in `/api/v1/kv/:ns/:key`. */
-const SEGMENT = { NAMESPACE: 3, KEY: 4 } as const;
-
 type Results = Omit<KvOutcome, 'kind'>;
 
-/** `POST /api/v1/kv`. */
-export function callHandler(edge: Edge): Handler {
-  return bodyHandler(edge, async (exchange, body) => {
-    const findings = new Findings();
-    const ops = parseKvCall(body, findings);
-    reportFindings(exchange, findings, body);
-    const outcome = await submit(edge, { exchange, body }, ops);
-    if (outcome.precondition !== undefined) return preconditionFailed(outcome.precondition);
-    const results = ops.map(
-      (op, i) => `{"index":${i},${renderKvResult(op, outcome, i, edge.broker.calendar)}}`,
-    );
-    return jsonText(`{"results":[${results.join(',')}]}`);
-  });
+type BodyCall = Call<unknown, unknown, Uint8Array>;
+
+/** Runs a list of operations. */
+export async function callKv({ edge, exchange, write, body }: BodyCall): Promise<Rendered<never>> {
+  const findings = new Findings();
+  const ops = parseKvCall(body, findings);
+  reportFindings(exchange, findings, body);
+  const outcome = await submit(edge, write, ops);
+  if (outcome.precondition !== undefined) return preconditionFailed(outcome.precondition);
+  const results = ops.map(
+    (op, i) => `{"index":${i},${renderKvResult(op, outcome, i, edge.broker.calendar)}}`,
+  );
+  return verbatim(`{"results":[${results.join(',')}]}`);
 }
 
 /** `GET`, `PUT` or `DELETE` of one key. */
-export function pathHandler(edge: Edge, name: 'get' | 'put' | 'delete'): Handler {
-  const handle = async (exchange: Exchange, body?: Uint8Array): Promise<Response> => {
-    refuseQuery(exchange);
-    const ns = pathSegment(exchange, SEGMENT.NAMESPACE);
-    const op = parseKvPath(name, { ns, key: pathRest(exchange, SEGMENT.KEY) }, body);
-    review(exchange, body);
-    const outcome = await submit(edge, { exchange, body }, [op]);
-    if (outcome.precondition !== undefined) return preconditionFailed(outcome.precondition);
-    const found = name === 'get' ? outcome.results[0]?.rows[0] : undefined;
-    const headers = found && { ETag: `"${found.version}"` };
-    return jsonText(`{"index":0,${renderKvResult(op, outcome, 0, edge.broker.calendar)}}`, headers);
-  };
-  return name === 'get' ? (exchange) => handle(exchange) : bodyHandler(edge, handle);
+export async function callOneKey(
+  { edge, exchange, write, params }: Call<Record<'ns' | 'key', string>>,
+  name: 'get' | 'put' | 'delete',
+): Promise<Rendered<never> | Response> {
+  refuseQuery(exchange);
+  const op = parseKvPath(name, params, write.body);
+  review(exchange, write.body);
+  const outcome = await submit(edge, write, [op]);
+  if (outcome.precondition !== undefined) return preconditionFailed(outcome.precondition);
+  const found = name === 'get' ? outcome.results[0]?.rows[0] : undefined;
+  const result = `{"index":0,${renderKvResult(op, outcome, 0, edge.broker.calendar)}}`;
+  return jsonBytes(encodeUtf8(result), 200, found && { ETag: `"${found.version}"` });
 }
 
-/** `POST /api/v1/resources/kv/list`. */
-export function listHandler(edge: Edge): Handler {
-  return bodyHandler(edge, async (exchange, body) => {
-    refuseQuery(exchange);
-    const op = parseKvList(body);
-    review(exchange, body);
-    const outcome = await submit(edge, { exchange }, [op]);
-    return jsonText(`{${renderKvResult(op, outcome, 0, edge.broker.calendar)}}`);
-  });
-}
-
-/** `GET /api/v1/resources/kv/namespaces`. */
-export function namespacesHandler(edge: Edge): Handler {
-  return async (exchange) => {
-    refuseQuery(exchange);
-    return json(await readState(edge, readKvNamespaces, 'leader'));
-  };
+/** Lists a page of a namespace. */
+export async function listKv({ edge, exchange, body }: BodyCall): Promise<Rendered<never>> {
+  refuseQuery(exchange);
+  const op = parseKvList(body);
+  review(exchange, body);
+  const outcome = await submit(edge, { exchange }, [op]);
+  return verbatim(`{${renderKvResult(op, outcome, 0, edge.broker.calendar)}}`);
 }
 
 /** Throws the refusal of a KV or lock call. A refusal that is specific to them has its code in `error`, as in Queen MQ. */
@@ -125,18 +113,14 @@ function review(exchange: Exchange, body: Uint8Array | undefined): void {
   reportFindings(exchange, findings, body);
 }
 
-function refuseQuery(exchange: Exchange): void {
+export function refuseQuery(exchange: Exchange): void {
   if (rawQuery(exchange) === '') return;
   const detail =
     'this route takes no query: send options in the JSON body, and "?" in a key as "%3F"';
   throw new InputError('kv_bad_request', 'kv_no_query_string', detail);
 }
 
-function preconditionFailed(precondition: KvPrecondition): Response {
+function preconditionFailed(precondition: KvPrecondition): Rendered<never> {
   const members = renderPrecondition(precondition, precondition.opIndex);
-  return jsonText(`{"reason":"kv_precondition",${members}}`);
-}
-
-function jsonText(text: string, headers?: Readonly<Record<string, string>>): Response {
-  return jsonBytes(encodeUtf8(text), 200, headers);
+  return verbatim(`{"reason":"kv_precondition",${members}}`);
 }

@@ -2,7 +2,6 @@
 
 import { KV_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
-import type { NamedSchemas } from '../route.ts';
 
 const Namespace = z
   .string()
@@ -82,7 +81,7 @@ const VALUE = {
     .describe('In the response to a repeated write: the value was too large to be remembered.'),
 };
 
-const KvRow = z.object({
+export const KvRow = z.object({
   key: z.string(),
   ...VALUE,
   version: Version.describe('Grows with every write of the key, also across deletion and expiry.'),
@@ -119,7 +118,10 @@ export const KV_PRECONDITION = {
   ...VALUE,
 };
 
-const KvPrecondition = z.object({ reason: z.literal('kv_precondition'), ...KV_PRECONDITION });
+export const KvPrecondition = z.object({
+  reason: z.literal('kv_precondition'),
+  ...KV_PRECONDITION,
+});
 
 /** The response to a call. */
 export const KvResponse = z.union([z.object({ results: z.array(KvResult) }), KvPrecondition]);
@@ -151,17 +153,3 @@ export const Switches = z
     quotaHot: z.literal(0),
   })
   .describe('Whether KV and timers are switched on.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { KvOperation, KvBody, KvPutBody, KvDeleteBody, KvListBody, SwitchesBody },
-  responses: {
-    KvRow,
-    KvPage,
-    KvResult,
-    KvPrecondition,
-    KvResponse,
-    KvPathResponse,
-    KvNamespaces,
-    Switches,
-  },
-};

@@ -4,13 +4,12 @@ import { LEASE_ACK_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Offset, PartitionId, Uuid } from '../fields.ts';
 import { PopAnswer } from '../pop/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const SentPartitionId = z
   .string()
   .describe('The id returned by the pop, or the partition’s decimal number.');
 
-const LeaseException = z.object({
+export const LeaseException = z.object({
   partitionId: SentPartitionId,
   status: z
     .enum(['failed', 'retry', 'dlq', 'pending', 'release'])
@@ -25,7 +24,7 @@ const LeaseException = z.object({
   delayMs: z.int().nullish().describe('As in an ack.'),
 });
 
-const LeaseAck = z.object({
+export const LeaseAck = z.object({
   leaseId: Uuid,
   only: z
     .array(SentPartitionId)
@@ -38,7 +37,7 @@ const LeaseAck = z.object({
 /** The leases to settle. */
 export const LeaseAcksBody = z.object({ leases: z.array(LeaseAck).max(LEASE_ACK_LIMITS.leases) });
 
-const LeaseAckResult = z.object({
+export const LeaseAckResult = z.object({
   leaseId: Uuid,
   completed: Count.describe(
     'Partitions without an exception that this request completed. Those that the lease no longer holds are not counted.',
@@ -58,8 +57,3 @@ export const LeaseAcksResponse = z.object({
     .optional()
     .describe('Why the pop failed. The leases are settled all the same.'),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { LeaseAcksBody, LeaseAck, LeaseException },
-  responses: { LeaseAcksResponse, LeaseAckResult },
-};

@@ -1,36 +1,33 @@
 // The route that extends a lease.
 
+import { Findings, parseExtend, RECEIPT_PREFIX, renderExtend } from '@queen-ts/protocol';
+import { reportFindings } from '../../http/input/warn.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
+import { acceptsLate } from '../ack/late.ts';
+import { feature, returns, route, takesBytes } from '../contract/index.ts';
+import { submitCommand } from '../control.ts';
 import { LEASE_ID, MILLISECONDS } from '../examples.ts';
-import { WRITE_ERRORS } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { extendHandler } from './lease.ts';
-import { ExtendAnswer, ExtendBody, SCHEMAS } from './schemas.ts';
+import { extendReceipt } from '../pop-mode/renew.ts';
+import * as schemas from './schemas.ts';
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    method: 'POST',
-    path: '/api/v1/lease/:leaseId/extend',
-    role: 'read-write',
-    scope: 'tenant',
+export const LEASE_API = feature({ section: 'Acknowledge', scope: 'tenant', schemas }, [
+  route({
+    on: 'POST /api/v1/lease/:leaseId/extend',
     id: 'extendLease',
+    role: 'read-write',
     openTo: 'clients',
-    section: 'Acknowledge',
     summary: 'Extends an active lease.',
     description:
       'Applies to every partition of the pop. An expired lease is extended only with `Queen-Accept-Late`.',
-    takesIdempotencyKey: true,
     acceptsLate: true,
     body: {
-      schema: ExtendBody,
+      ...takesBytes(schemas.ExtendBody, { 'two minutes from now': { seconds: 120 } }),
       isRequired: false,
-      examples: { 'two minutes from now': { seconds: 120 } },
     },
     responses: {
-      200: {
-        description:
-          '`renewed` is 0 and `success` is false if the lease is unknown or has expired.',
-        schema: ExtendAnswer,
-        example: {
+      200: returns(
+        schemas.ExtendAnswer,
+        {
           leaseId: LEASE_ID,
           success: true,
           renewed: 1,
@@ -38,11 +35,19 @@ const ROUTES: readonly RouteRecord[] = [
           expiresAt: MILLISECONDS,
           lease_expires_at: MILLISECONDS,
         },
-      },
+        '`renewed` is 0 and `success` is false if the lease is unknown or has expired.',
+      ),
     },
-    errors: WRITE_ERRORS,
-    handler: extendHandler,
-  },
-];
-
-export const LEASE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    bodyBudget: 'ackBudget',
+    async handle({ edge, exchange, params: { leaseId }, body }) {
+      const findings = new Findings();
+      const command = parseExtend(leaseId, body, findings);
+      reportFindings(exchange, findings);
+      if (leaseId.startsWith(RECEIPT_PREFIX))
+        return extendReceipt(edge, { exchange, body }, leaseId);
+      const asked = acceptsLate(exchange) ? ({ ...command, acceptsLate: true } as const) : command;
+      const outcome = await submitCommand(edge, { exchange, body }, asked);
+      return verbatim(renderExtend(outcome, leaseId, edge.broker.calendar));
+    },
+  }),
+]);

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** The body; an empty or unreadable one means 60 seconds. */
 export const ExtendBody = z.object({
@@ -22,8 +21,3 @@ export const ExtendAnswer = z.object({
   lease_expires_at: Milliseconds.nullable(),
   code: z.string().optional().describe('Only when the lease id is a receipt.'),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { ExtendBody },
-  responses: { ExtendAnswer },
-};

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 export const LinkRole = z
   .enum(['primary', 'fenced', 'standby', 'promoted'])
@@ -85,5 +84,3 @@ export const LinkSource = z
     handedOver: z.boolean(),
   })
   .describe('A node of a source, as its mirrors see it.');
-
-export const SCHEMAS: NamedSchemas = { requests: {}, responses: { LinkStatus, LinkSource } };

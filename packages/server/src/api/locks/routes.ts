@@ -2,42 +2,30 @@
 
 import { assert } from '@queen-ts/base';
 import { Findings, lockResultOf, parseLocks } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { bodyHandler } from '../control.ts';
 import { reportFindings } from '../../http/input/warn.ts';
-import { requestOptions } from '../request-options.ts';
+import { feature, returns, route, takesBytes } from '../contract/index.ts';
 import { throwIfRefused } from '../kv/kv.ts';
 import { KV_STORE_ERRORS } from '../kv/routes.ts';
-import type { Feature, Handler, RouteRecord } from '../route.ts';
-import { LocksBody, LocksResponse, SCHEMAS } from './schemas.ts';
+import { requestOptions } from '../request-options.ts';
+import * as schemas from './schemas.ts';
 
 const LOCK = { op: 'acquire', name: 'nightly-report', owner: 'worker-1' };
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    method: 'POST',
-    path: '/api/v1/locks',
-    role: 'read-write',
-    scope: 'tenant',
+export const LOCKS_API = feature({ section: 'Locks', scope: 'tenant', schemas }, [
+  route({
+    on: 'POST /api/v1/locks',
     id: 'locks',
+    role: 'read-write',
     input: { reviewsBodyOnDemand: true },
-    section: 'Locks',
     summary: 'Acquires, renews, releases and shows locks and semaphores.',
     description:
       'Up to 64 operations, each on a different lock, in one atomic step. A lock that is held or ' +
       'lost is a result with status 200.',
-    takesIdempotencyKey: true,
-    body: {
-      schema: LocksBody,
-      isRequired: true,
-      examples: { 'acquire a lock': [{ ...LOCK, ttlSeconds: 30 }] },
-    },
+    body: takesBytes(schemas.LocksBody, { 'acquire a lock': [{ ...LOCK, ttlSeconds: 30 }] }),
     responses: {
-      200: {
-        description: 'One result per operation.',
-        schema: LocksResponse,
-        example: {
+      200: returns(
+        schemas.LocksResponse,
+        {
           results: [
             {
               index: 0,
@@ -55,29 +43,27 @@ const ROUTES: readonly RouteRecord[] = [
             },
           ],
         },
-      },
+        'One result per operation.',
+      ),
     },
     errors: [...KV_STORE_ERRORS, 'locks_bad_request'],
-    handler: locksHandler,
-  },
-];
-
-export const LOCKS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
-
-function locksHandler(edge: Edge): Handler {
-  return bodyHandler(edge, async (exchange, body) => {
-    const findings = new Findings();
-    const command = parseLocks(body, findings);
-    reportFindings(exchange, findings, body);
-    const write = { exchange, body, timeoutMs: edge.config.statementTimeoutMs };
-    const outcome = await edge.broker.submit(command, requestOptions(edge, write));
-    throwIfRefused(outcome);
-    assert(outcome.kind === 'locks', () => `a lock call came to ${outcome.kind}`);
-    edge.counters.state.countLocks(command.ops, outcome.results);
-    const results = command.ops.map((op, index) => {
-      const result = lockResultOf(op, outcome.results[index]!, edge.broker.calendar);
-      return { index, op: op.op, name: op.name, ...result };
-    });
-    return json({ results });
-  });
-}
+    async handle({ edge, exchange, write, body }) {
+      const findings = new Findings();
+      const command = parseLocks(body, findings);
+      reportFindings(exchange, findings, body);
+      const timeoutMs = edge.config.statementTimeoutMs;
+      const outcome = await edge.broker.submit(
+        command,
+        requestOptions(edge, { ...write, timeoutMs }),
+      );
+      throwIfRefused(outcome);
+      assert(outcome.kind === 'locks', () => `a lock call came to ${outcome.kind}`);
+      edge.counters.state.countLocks(command.ops, outcome.results);
+      const results = command.ops.map((op, index) => {
+        const result = lockResultOf(op, outcome.results[index]!, edge.broker.calendar);
+        return { index, op: op.op, name: op.name, ...result };
+      });
+      return { results };
+    },
+  }),
+]);

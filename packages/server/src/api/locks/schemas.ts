@@ -2,7 +2,6 @@
 
 import { LOCK_LIMITS, LOCKS_NAMESPACE } from '@queen-ts/protocol';
 import { z } from 'zod';
-import type { NamedSchemas } from '../route.ts';
 
 const name = z.string().describe('1 to 256 bytes, without control characters and `#`.');
 const ttlSeconds = z.int().min(1);
@@ -14,7 +13,7 @@ const slot = z
   .max(LOCK_LIMITS.permits - 1);
 const limit = z.int().min(1).max(LOCK_LIMITS.permits).describe('Number of permits; default 1.');
 
-const LockOperation = z.union([
+export const LockOperation = z.union([
   z.object({ op: z.literal('acquire'), name, ttlSeconds, owner, limit: limit.optional() }),
   z.object({ op: z.literal('renew'), name, token, ttlSeconds, slot: slot.optional(), owner }),
   z.object({ op: z.literal('release'), name, token, slot: slot.optional() }),
@@ -27,7 +26,7 @@ export const LocksBody = z.union([
   z.object({ operations: z.array(LockOperation).max(LOCK_LIMITS.ops) }),
 ]);
 
-const LockHolder = z
+export const LockHolder = z
   .object({
     slot: z.int().min(0),
     owner: z.string().nullable(),
@@ -38,7 +37,7 @@ const LockHolder = z
   })
   .describe('A refusal shows only `slot` and `owner`.');
 
-const LockResult = z.object({
+export const LockResult = z.object({
   index: z.int().min(0),
   op: z.enum(['acquire', 'renew', 'release', 'get']),
   name: z.string(),
@@ -66,8 +65,3 @@ const LockResult = z.object({
 
 /** The response to a call. */
 export const LocksResponse = z.object({ results: z.array(LockResult) });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { LockOperation, LocksBody },
-  responses: { LockHolder, LockResult, LocksResponse },
-};

@@ -1,88 +1,91 @@
 // Routes that pause and resume pushes or pops in the whole cluster.
 
-import { READ_ERRORS, WRITE_ERRORS } from '../../http/operation.ts';
-import type { ResponseShape } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { changeHandler, showAll, showHandler, showPop } from './maintenance.ts';
-import { MaintenanceAnswer, MaintenanceBody, PopMaintenanceAnswer, SCHEMAS } from './schemas.ts';
+import { readMaintenance } from '@queen-ts/engine';
+import type { Maintenance } from '@queen-ts/engine';
+import type { z } from 'zod';
+import { feature, returns, route, takes } from '../contract/index.ts';
+import type { Call } from '../contract/index.ts';
+import { readState, submitCommand } from '../control.ts';
+import * as schemas from './schemas.ts';
 
-const PUSH_PATH = '/api/v1/system/maintenance';
-const POP_PATH = '/api/v1/system/maintenance/pop';
+const FLAGS = returns(
+  schemas.MaintenanceAnswer,
+  { maintenanceMode: false, popMaintenanceMode: false, bufferedMessages: 0, bufferHealthy: true },
+  'The push and pop maintenance flags.',
+);
 
-const FLAGS: ResponseShape = {
-  description: 'The push and pop maintenance flags.',
-  schema: MaintenanceAnswer,
-  example: {
-    maintenanceMode: false,
-    popMaintenanceMode: false,
-    bufferedMessages: 0,
-    bufferHealthy: true,
-  },
-};
-
-const POP_FLAG: ResponseShape = {
-  description: 'The pop maintenance flag.',
-  schema: PopMaintenanceAnswer,
-  example: { popMaintenanceMode: false, message: 'pops are not paused' },
-};
-
-const SHOW = { method: 'GET', section: 'Maintenance', errors: READ_ERRORS } as const;
+const POP_FLAG = returns(
+  schemas.PopMaintenanceAnswer,
+  { popMaintenanceMode: false, message: 'pops are not paused' },
+  'The pop maintenance flag.',
+);
 
 const CHANGE = {
-  method: 'POST',
-  takesIdempotencyKey: true,
-  section: 'Maintenance',
-  body: {
-    schema: MaintenanceBody,
-    isRequired: true,
-    examples: { pause: { enabled: true }, resume: { enabled: false } },
-  },
-  errors: WRITE_ERRORS,
-} as const satisfies Partial<RouteRecord>;
+  body: takes(schemas.MaintenanceBody, { pause: { enabled: true }, resume: { enabled: false } }),
+} as const;
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    ...SHOW,
-    path: PUSH_PATH,
-    role: 'admin',
-    scope: 'cluster',
+export const MAINTENANCE_API = feature({ section: 'Maintenance', scope: 'cluster', schemas }, [
+  route({
+    on: 'GET /api/v1/system/maintenance',
     id: 'showMaintenance',
+    role: 'admin',
     summary: 'Shows whether pushes and pops are paused.',
     responses: { 200: FLAGS },
-    handler: (edge) => showHandler(edge, showAll),
-  },
-  {
+    handle: async ({ edge }) => showAll(await readState(edge, readMaintenance)),
+  }),
+  route({
     ...CHANGE,
-    path: PUSH_PATH,
-    role: 'admin',
-    scope: 'cluster',
+    on: 'POST /api/v1/system/maintenance',
     id: 'changeMaintenance',
+    role: 'admin',
     summary: 'Pauses or resumes pushes in the whole cluster.',
     description: 'While paused, a push returns 503 `maintenance`.',
     responses: { 200: FLAGS },
-    handler: (edge) => changeHandler(edge, 'push', showAll),
-  },
-  {
-    ...SHOW,
-    path: POP_PATH,
-    role: 'admin',
-    scope: 'cluster',
+    handle: async (call) => ({ ...showAll(await pause(call, 'push')), mirrored: true }),
+  }),
+  route({
+    on: 'GET /api/v1/system/maintenance/pop',
     id: 'showPopMaintenance',
+    role: 'admin',
     summary: 'Shows whether pops are paused.',
     responses: { 200: POP_FLAG },
-    handler: (edge) => showHandler(edge, showPop),
-  },
-  {
+    handle: async ({ edge }) => showPop(await readState(edge, readMaintenance)),
+  }),
+  route({
     ...CHANGE,
-    path: POP_PATH,
-    role: 'admin',
-    scope: 'cluster',
+    on: 'POST /api/v1/system/maintenance/pop',
     id: 'changePopMaintenance',
+    role: 'admin',
     summary: 'Pauses or resumes pops in the whole cluster.',
     description: 'While paused, a pop returns 204 with `Queen-Pop-Reason: paused`.',
     responses: { 200: POP_FLAG },
-    handler: (edge) => changeHandler(edge, 'pop', showPop),
-  },
-];
+    handle: async (call) => ({ ...showPop(await pause(call, 'pop')), mirrored: true }),
+  }),
+]);
 
-export const MAINTENANCE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+function pause(
+  { edge, write, body }: Call<unknown, unknown, { enabled: boolean }>,
+  requests: 'push' | 'pop',
+): Promise<Maintenance> {
+  return submitCommand(edge, write, { kind: 'maintenance', requests, paused: body.enabled });
+}
+
+/** Both flags. Nothing is ever buffered: a paused push is rejected. */
+function showAll({
+  pushPaused,
+  popPaused,
+}: Maintenance): z.infer<typeof schemas.MaintenanceAnswer> {
+  return {
+    maintenanceMode: pushPaused,
+    popMaintenanceMode: popPaused,
+    bufferedMessages: 0,
+    bufferHealthy: true,
+  };
+}
+
+function showPop({ popPaused }: Maintenance): z.infer<typeof schemas.PopMaintenanceAnswer> {
+  const message = popPaused
+    ? 'pops are paused and return no messages until they are resumed'
+    : 'pops are not paused';
+  return { popMaintenanceMode: popPaused, message };
+}

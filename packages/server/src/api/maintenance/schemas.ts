@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** `POST /system/maintenance` and `/system/maintenance/pop`. */
 export const MaintenanceBody = z.object({ enabled: z.boolean() });
@@ -27,8 +26,3 @@ export const PopMaintenanceAnswer = z.object({
   message: z.string(),
   mirrored: Mirrored,
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { MaintenanceBody },
-  responses: { MaintenanceAnswer, PopMaintenanceAnswer },
-};

@@ -1,16 +1,15 @@
 // Routes that inspect messages without consuming them.
 
+import { lookUpMessage } from '@queen-ts/engine';
+import { NO_PARTITION, renderMessage } from '@queen-ts/protocol';
+import { KEY_ERRORS } from '../../http/operation.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
+import { feature, Reply, returns, route } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import { addressOf } from '../dead-letters/dead-letters.ts';
 import { MESSAGE_ID, MICROSECONDS, PARTITION_ID, QUEUE_OPTIONS } from '../examples.ts';
-import {
-  BAD_QUERY,
-  KEY_ERRORS,
-  pageParameters,
-  READ_ERRORS,
-  textFilter,
-} from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { listMessages, showMessage } from './messages.ts';
-import { MessageDetail, MessageList, MessageNotFound, SCHEMAS } from './schemas.ts';
+import { listMessages, MESSAGE_FILTER } from './messages.ts';
+import * as schemas from './schemas.ts';
 
 const MODE = { hasQueueMode: false, busGroupsCount: 1, type: 'bus' };
 
@@ -32,38 +31,16 @@ const SHOWN = {
   isEncrypted: false,
 };
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    method: 'GET',
-    path: '/api/v1/messages',
-    role: 'read-only',
-    scope: 'tenant',
+export const MESSAGES_API = feature({ section: 'Messages', scope: 'tenant', schemas }, [
+  route({
+    on: 'GET /api/v1/messages',
     id: 'listMessages',
-    section: 'Messages',
+    role: 'read-only',
     summary: 'Lists messages in a time range, newest first.',
-    query: [
-      textFilter('queue', 'Filter by queue.'),
-      textFilter('partition', 'Filter by partition name.'),
-      textFilter('namespace', 'Filter by the queue’s namespace.'),
-      textFilter('task', 'Filter by the queue’s task.'),
-      textFilter('status', '`pending`, `processing`, `completed` or `dead_letter`.'),
-      {
-        name: 'from',
-        description: 'ISO 8601 time, inclusive; default: an hour ago.',
-        schema: { type: 'string', format: 'date-time' },
-      },
-      {
-        name: 'to',
-        description: 'ISO 8601 time, up to the end of its minute; default: now.',
-        schema: { type: 'string', format: 'date-time' },
-      },
-      ...pageParameters({ limitDefault: 200, limitMax: 1000 }),
-    ],
     responses: {
-      200: {
-        description: 'One page of messages.',
-        schema: MessageList,
-        example: {
+      200: returns(
+        schemas.MessageList,
+        {
           messages: [
             {
               ...SHOWN,
@@ -81,25 +58,21 @@ const ROUTES: readonly RouteRecord[] = [
           pagination: { limit: 200, offset: 0 },
           mode: MODE,
         },
-      },
-      400: BAD_QUERY,
+        'One page of messages.',
+      ),
     },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => listMessages(edge, exchange),
-  },
-  {
-    method: 'GET',
-    path: '/api/v1/messages/:partitionId/:transactionId',
-    role: 'read-only',
-    scope: 'tenant',
+    query: MESSAGE_FILTER,
+    handle: listMessages,
+  }),
+  route({
+    on: 'GET /api/v1/messages/:partitionId/:transactionId',
     id: 'showMessage',
-    section: 'Messages',
+    role: 'read-only',
     summary: 'Shows one message and its delivery status.',
     responses: {
-      200: {
-        description: 'The first message with this transaction id in the partition.',
-        schema: MessageDetail,
-        example: {
+      200: returns(
+        schemas.MessageDetail,
+        {
           ...SHOWN,
           errorMessage: null,
           retryCount: 0,
@@ -109,17 +82,30 @@ const ROUTES: readonly RouteRecord[] = [
             { name: 'billing', committed: 16, consumed: false, leaseExpiresAt: null },
           ],
         },
-      },
-      404: {
-        description:
-          'No message has this partition id and transaction id, or the lookup was incomplete.',
-        schema: MessageNotFound,
-        example: { error: 'Message not found' },
-      },
+        'The first message with this transaction id in the partition.',
+      ),
+      404: returns(
+        schemas.MessageNotFound,
+        { error: 'Message not found' },
+        'No message has this partition id and transaction id, or the lookup was incomplete.',
+      ),
     },
-    errors: [...READ_ERRORS, ...KEY_ERRORS],
-    handler: (edge) => (exchange) => showMessage(edge, exchange),
-  },
-];
-
-export const MESSAGES_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    errors: KEY_ERRORS,
+    async handle({ edge, params }) {
+      const address = addressOf(params);
+      const message =
+        address.partition === NO_PARTITION
+          ? undefined
+          : await readState(edge, (view) => lookUpMessage(view, address));
+      if (message === undefined) return new Reply(404, { error: 'Message not found' });
+      if (message === 'incomplete') {
+        const error =
+          'Message not found in the part of the partition that a lookup reads: search all of it with GET /api/v1/find/messages';
+        return new Reply(404, { error, complete: false });
+      }
+      const { payloads, calendar } = edge.broker;
+      const source = { payloads, opener: edge.encryption.opener, calendar };
+      return verbatim(renderMessage(message, message.readers, source));
+    },
+  }),
+]);

@@ -15,7 +15,6 @@ import {
   Payload,
   Uuid,
 } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Status = z.enum(['pending', 'processing', 'completed', 'dead_letter']);
 
@@ -115,8 +114,3 @@ export const MessageDetail = z.object({
     }),
   ),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: { MessageList, MessageRow, MessageDetail, MessageNotFound },
-};

@@ -1,12 +1,16 @@
 // Readiness and liveness.
 
 import type { BrokerStatus, NodeView } from '@queen-ts/cluster';
+import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { raftView } from '../../metrics/raft-view.ts';
 import { linkStatusIfAny } from '../../monitoring/link-status.ts';
 import type { LinkStatus } from '../../monitoring/link-status.ts';
 import { VERSION } from '../../system/version.ts';
+import { Reply } from '../contract/index.ts';
+import type { Shown } from '../contract/index.ts';
+import type { Health } from './schemas.ts';
 
 /** A node whose leader had no quorum for longer than this, as far as it knows, is not ready. */
 const QUORUM_AGE_MS_MAX = 5000;
@@ -24,6 +28,8 @@ type Unready =
   | 'quorum_lost'
   | 'apply_lag';
 
+type HealthBody = Shown<typeof Health>;
+
 /** Whether the node takes requests; one that does not is never ready. */
 interface Serving {
   readonly isServing: boolean;
@@ -35,7 +41,10 @@ export function healthWhileLoading(): Response {
 }
 
 /** 200 when this node can serve, 503 with the reason otherwise. */
-export async function health(edge: Edge, { isServing }: Serving): Promise<Response> {
+export async function health(
+  edge: Edge,
+  { isServing }: Serving,
+): Promise<HealthBody | Reply<503, HealthBody & { readonly reason: Unready | 'catching_up' }>> {
   const { broker, admin, config } = edge;
   const link = linkStatusIfAny(edge);
   // A standby has no leader, and must stay reachable when its source is gone.
@@ -51,25 +60,22 @@ export async function health(edge: Edge, { isServing }: Serving): Promise<Respon
       : unreadiness(status, view, raft.lagEntries > config.readyLagEntriesMax);
   const behind = status.appliedIndex < catchUpIndex ? 'catching_up' : undefined;
   const reason = unready ?? (isServing ? behind : 'starting');
-  const body = {
+  const body: HealthBody = {
     status: reason === undefined ? 'healthy' : 'settling',
     ...(reason === undefined ? {} : { reason }),
     engine: 'raft',
     version: VERSION,
     raft: { ...raft, link: link && summaryOf(link) },
   };
-  return json(body, reason === undefined ? 200 : 503);
-}
-
-/** As {@link health}, but a standby and a fenced source get 503. */
-export function writable(edge: Edge, app: Serving): Promise<Response> | Response {
-  const role = linkStatusIfAny(edge)?.role;
-  if (role !== 'standby' && role !== 'fenced') return health(edge, app);
-  return json({ status: 'settling', reason: role, engine: 'raft', version: VERSION }, 503);
+  return reason === undefined ? body : new Reply(503, { ...body, reason });
 }
 
 /** This route is public, so it leaves out addresses and error texts. */
-function summaryOf({ role, generation, follower }: LinkStatus): object {
+function summaryOf({
+  role,
+  generation,
+  follower,
+}: LinkStatus): NonNullable<z.infer<typeof Health>['raft']>['link'] {
   return { role, generation, state: follower?.state, lagMs: follower?.lagMs };
 }
 
@@ -92,10 +98,4 @@ function unreadiness(status: BrokerStatus, view: NodeView, isBehind: boolean): U
   if (view.quorumAgeMs === null || view.quorumAgeMs > QUORUM_AGE_MS_MAX) return 'quorum_lost';
   if (isBehind || status.isDiskStalled === true) return 'apply_lag';
   return undefined;
-}
-
-/** 200 as long as the process should go on running. */
-export function live(edge: Edge): Response {
-  const isAlive = edge.broker.status().failure === undefined;
-  return json({ status: isAlive ? 'alive' : 'stopped' }, isAlive ? 200 : 503);
 }

@@ -2,13 +2,22 @@
 
 import type { Registry } from 'prom-client';
 import type { Edge } from '../../edge.ts';
-import { json, NO_STORE } from '../../http/response/responses.ts';
+import { NO_STORE } from '../../http/response/responses.ts';
+import { escapeControls } from '../../logging/controls.ts';
 import { raftView } from '../../metrics/raft-view.ts';
 import type { ProcessCounter } from '../../monitoring/history/columns.ts';
-import { escapeControls } from '../../logging/controls.ts';
+import type { Shown } from '../contract/index.ts';
+import type { MetricsSummary } from './schemas.ts';
 
 /** The JSON summary of this node. */
-export function summary({ admin, broker, clock, counters, monitor, startedUs }: Edge): Response {
+export function summary({
+  admin,
+  broker,
+  clock,
+  counters,
+  monitor,
+  startedUs,
+}: Edge): Shown<typeof MetricsSummary> {
   const perSecond = monitor.recorder.rates();
   const sumOf = (...names: ProcessCounter[]): { total: number; rate: number } => ({
     total: names.reduce((sum, it) => sum + counters[it], 0),
@@ -16,7 +25,7 @@ export function summary({ admin, broker, clock, counters, monitor, startedUs }: 
   });
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
-  return json({
+  return {
     uptime: Math.floor((clock.monotonicUs() - startedUs) / 1e6),
     requests: sumOf('pushRequests', 'popRequests', 'ackRequests'),
     messages: sumOf('pushMessages', 'popMessages'),
@@ -24,7 +33,7 @@ export function summary({ admin, broker, clock, counters, monitor, startedUs }: 
     cpu: { user, system },
     engine: 'raft',
     raft: raftView(broker.status(), admin.view()),
-  });
+  };
 }
 
 /** The metrics in the Prometheus text format. */

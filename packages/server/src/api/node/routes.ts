@@ -3,19 +3,13 @@
 import { capabilitiesAt, CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import { json } from '../../http/response/responses.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import { linkStatusIfAny } from '../../monitoring/link-status.ts';
+import { VERSION } from '../../system/version.ts';
+import { feature, rawRoute, Reply, returns, route } from '../contract/index.ts';
 import { documentHandler, pageHandler } from './docs.ts';
-import { health, healthWhileLoading, live, writable } from './health.ts';
+import { health, healthWhileLoading } from './health.ts';
 import { prometheus, summary } from './metrics.ts';
-import {
-  Capabilities,
-  Health,
-  Liveness,
-  MetricsSummary,
-  OpenApi,
-  SCHEMAS,
-  Unwritable,
-} from './schemas.ts';
+import * as schemas from './schemas.ts';
 
 const RAFT = {
   role: 'leader',
@@ -28,131 +22,100 @@ const RAFT = {
   storageReady: true,
 };
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    method: 'GET',
-    path: '/health',
-    role: 'public',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+const PUBLIC = { role: 'public', servesWithoutLeader: true } as const;
+
+export const NODE_API = feature({ section: 'Node', scope: 'cluster', schemas }, [
+  route({
+    on: 'GET /health',
     id: 'health',
-    section: 'Node',
+    ...PUBLIC,
     summary: 'Readiness check: whether this node can serve requests.',
     responses: {
-      200: {
-        description: 'The node is ready.',
-        schema: Health,
-        example: { status: 'healthy', engine: 'raft', version: '0.6.0', raft: RAFT },
-      },
+      200: returns(
+        schemas.Health,
+        { status: 'healthy', engine: 'raft', version: '0.6.0', raft: RAFT },
+        'The node is ready.',
+      ),
       503: {
         description: 'The node is not ready; `reason` says why.',
-        schema: Health,
+        schema: schemas.Health,
       },
     },
-    errors: [],
-    handler: (edge, app) => () => health(edge, app),
     handlerWhileLoading: healthWhileLoading,
-  },
-  {
-    method: 'GET',
-    path: '/health/writable',
-    role: 'public',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    handle: ({ edge, app }) => health(edge, app),
+  }),
+  route({
+    on: 'GET /health/writable',
     id: 'writable',
-    section: 'Node',
+    ...PUBLIC,
     summary:
       'Check for a balancer over two sites: whether this node is ready and its cluster takes writes.',
     responses: {
-      200: {
-        description: 'The node takes writes.',
-        schema: Health,
-        example: { status: 'healthy', engine: 'raft', version: '0.6.0', raft: RAFT },
-      },
-      503: { description: 'It does not; `reason` says why.', schema: Unwritable },
+      200: returns(
+        schemas.Health,
+        { status: 'healthy', engine: 'raft', version: '0.6.0', raft: RAFT },
+        'The node takes writes.',
+      ),
+      503: { description: 'It does not; `reason` says why.', schema: schemas.Unwritable },
     },
-    errors: [],
-    handler: (edge, app) => () => writable(edge, app),
     handlerWhileLoading: healthWhileLoading,
-  },
-  {
-    method: 'GET',
-    path: '/health/live',
-    role: 'public',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    handle({ edge, app }) {
+      const role = linkStatusIfAny(edge)?.role;
+      if (role !== 'standby' && role !== 'fenced') return health(edge, app);
+      return new Reply(503, { status: 'settling', reason: role, engine: 'raft', version: VERSION });
+    },
+  }),
+  route({
+    on: 'GET /health/live',
     id: 'live',
-    section: 'Node',
+    ...PUBLIC,
     summary: 'Liveness check: whether this process should keep running.',
     responses: {
-      200: { description: 'The process is alive.', schema: Liveness, example: { status: 'alive' } },
-      503: { description: 'The node has failed.', schema: Liveness },
+      200: returns(schemas.Liveness, { status: 'alive' }, 'The process is alive.'),
+      503: { description: 'The node has failed.', schema: schemas.Liveness },
     },
-    errors: [],
-    handler: (edge) => () => live(edge),
     handlerWhileLoading: () => json({ status: 'alive' }),
-  },
-  {
-    method: 'GET',
-    path: '/api/v1/capabilities',
+    handle: ({ edge }) =>
+      edge.broker.status().failure === undefined
+        ? { status: 'alive' }
+        : new Reply(503, { status: 'stopped' }),
+  }),
+  route({
+    on: 'GET /api/v1/capabilities',
+    id: 'capabilities',
     role: 'public',
     // Otherwise `x-queen-scope` would close it.
     openTo: 'clients',
-    scope: 'cluster',
     servesWithoutLeader: true,
-    id: 'capabilities',
-    section: 'Node',
     summary: 'Lists the features that the cluster version allows.',
     description: 'A broker up to 0.4.0 has no list, and responds with 401, 403 or 404.',
-    responses: {
-      200: {
-        description: 'The list.',
-        schema: Capabilities,
-        example: capabilitiesOf(CLUSTER_VERSION_MAX),
-      },
-    },
-    errors: [],
-    handler:
-      ({ admin }) =>
-      () =>
-        json(capabilitiesOf(admin.view().clusterVersion)),
-  },
-  {
-    method: 'GET',
-    path: '/metrics',
-    role: 'public',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    responses: { 200: returns(schemas.Capabilities, capabilitiesOf(CLUSTER_VERSION_MAX)) },
+    handle: ({ edge }) => capabilitiesOf(edge.admin.view().clusterVersion),
+  }),
+  route({
+    on: 'GET /metrics',
     id: 'metrics',
-    section: 'Node',
+    ...PUBLIC,
     summary: 'Shows a JSON summary of this node’s metrics.',
     responses: {
-      200: {
-        description: 'The summary.',
-        schema: MetricsSummary,
-        example: {
-          uptime: 3600,
-          requests: { total: 1000, rate: 12.4 },
-          messages: { total: 5000, rate: 62 },
-          memory: { rss: 1, heapTotal: 1, heapUsed: 1, external: 1, arrayBuffers: 1 },
-          cpu: { user: 1_000_000, system: 200_000 },
-          engine: 'raft',
-          raft: RAFT,
-        },
-      },
+      200: returns(schemas.MetricsSummary, {
+        uptime: 3600,
+        requests: { total: 1000, rate: 12.4 },
+        messages: { total: 5000, rate: 62 },
+        memory: { rss: 1, heapTotal: 1, heapUsed: 1, external: 1, arrayBuffers: 1 },
+        cpu: { user: 1_000_000, system: 200_000 },
+        engine: 'raft',
+        raft: RAFT,
+      }),
     },
-    errors: [],
-    handler: (edge) => () => summary(edge),
-  },
-  {
-    method: 'GET',
-    path: '/metrics/prometheus',
+    handle: ({ edge }) => summary(edge),
+  }),
+  route({
+    on: 'GET /metrics/prometheus',
+    id: 'prometheus',
     // Labels name the tenants, queues and groups.
     role: 'read-only',
-    scope: 'cluster',
     servesWithoutLeader: true,
-    id: 'prometheus',
-    section: 'Node',
     summary: 'Exposes this node’s metrics to Prometheus.',
     responses: {
       200: {
@@ -161,38 +124,25 @@ const ROUTES: readonly RouteRecord[] = [
         example: 'queen_raft_is_leader 1\n',
       },
     },
-    errors: [],
-    handler:
-      (_edge, { registry }) =>
-      () =>
-        prometheus(registry),
-  },
-  {
-    method: 'GET',
-    path: '/api/v1/openapi.json',
-    role: 'public',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+    handle: ({ app }) => prometheus(app.registry),
+  }),
+  rawRoute({
+    on: 'GET /api/v1/openapi.json',
     id: 'openapi',
-    section: 'Node',
+    ...PUBLIC,
     summary: 'Returns the OpenAPI 3.1 document of this API.',
     responses: {
       200: {
         description: 'The document.',
-        schema: OpenApi,
+        schema: schemas.OpenApi,
       },
     },
-    errors: [],
     handler: (_edge, app) => documentHandler(app),
-  },
-  {
-    method: 'GET',
-    path: '/docs',
-    role: 'public',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+  }),
+  rawRoute({
+    on: 'GET /docs',
     id: 'docs',
-    section: 'Node',
+    ...PUBLIC,
     summary: 'Renders the OpenAPI document as an HTML page.',
     responses: {
       200: {
@@ -200,13 +150,10 @@ const ROUTES: readonly RouteRecord[] = [
         contentType: 'text/html; charset=utf-8',
       },
     },
-    errors: [],
     handler: (_edge, app) => pageHandler(app),
-  },
-];
+  }),
+]);
 
-export const NODE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
-
-function capabilitiesOf(clusterVersion: number): z.infer<typeof Capabilities> {
+function capabilitiesOf(clusterVersion: number): z.infer<typeof schemas.Capabilities> {
   return { clusterVersion, capabilities: capabilitiesAt(clusterVersion) };
 }

@@ -3,10 +3,9 @@
 import { z } from 'zod';
 import { Count } from '../fields.ts';
 import { FollowerState, Generation, LinkRole } from '../link/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** A node's place in its cluster. */
-const RaftView = z.object({
+export const RaftView = z.object({
   role: z.enum(['leader', 'follower', 'candidate', 'learner', 'stopped']),
   leader: z.boolean(),
   term: Count,
@@ -86,8 +85,3 @@ export const MetricsSummary = z.object({
 
 /** This interface as a document. */
 export const OpenApi = z.looseObject({ openapi: z.string().regex(/^3\.1\./) });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: { Health, Unwritable, Liveness, Capabilities, RaftView, MetricsSummary, OpenApi },
-};

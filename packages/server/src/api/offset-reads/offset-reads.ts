@@ -28,14 +28,19 @@ import {
 } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol';
 import type { z } from 'zod';
-import type { Edge } from '../../edge.ts';
-import { readState, takeBody } from '../control.ts';
+import { rows, verbatim } from '../../http/response/paced-json.ts';
+import type { Rendered } from '../../http/response/paced-json.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { readJsonBody } from '../../http/body/json-body.ts';
-import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
-import { ChangedBody, FetchBody, OffsetsBody } from './schemas.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { readCursor, writeCursor } from './page-cursor.ts';
+import type {
+  ChangedAnswer,
+  ChangedBody,
+  FetchBody,
+  OffsetsAnswer,
+  OffsetsBody,
+} from './schemas.ts';
 
 /** Size of one fetch over all its entries; those beyond it come with the next call. */
 const FETCH_BYTES_MAX = 32 * 1024 * 1024;
@@ -44,20 +49,19 @@ const FETCH_BYTES_MAX = 32 * 1024 * 1024;
 const CHANGED_ROWS_MAX = 20_000;
 
 /** Reads records by offset, waiting for them if the body asks for that. Its reads only find them, so they take no room. */
-export async function fetchRecords({ room, ...edge }: Edge, exchange: Exchange): Promise<Response> {
-  const { entries, maxWaitMs, minBytes, consistent } = await takeBody(edge, exchange, (body) =>
-    readJsonBody(FetchBody, body),
-  );
+export async function fetchRecords({
+  edge: { room, ...edge },
+  exchange,
+  body,
+}: Call<unknown, unknown, z.infer<typeof FetchBody>>): Promise<Rendered<never>> {
+  const { entries, maxWaitMs, minBytes, consistent } = body;
   const { broker, clock, encryption } = edge;
   const outgoing = exchange.env?.outgoing;
-  const respond = async (fetched: readonly FetchedEntry[]): Promise<Response> => {
+  const respond = async (fetched: readonly FetchedEntry[]): Promise<Rendered<never>> => {
     const bytes = fetched.reduce((sum, entry) => sum + entry.sizeBytes, 0);
     await room?.reserve(bytes);
     const { payloads, calendar } = broker;
-    return pacedJson(
-      clock,
-      renderFetch(fetched, { payloads, opener: encryption.opener, calendar }),
-    );
+    return verbatim(renderFetch(fetched, { payloads, opener: encryption.opener, calendar }));
   };
   const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const endUs = clock.monotonicUs() + maxWaitMs * 1000;
@@ -100,8 +104,10 @@ function isEnough(fetched: readonly FetchedEntry[], wantedBytes: number): boolea
 }
 
 /** Finds the first offset at or after a time. */
-export async function findOffsets(edge: Edge, body: Uint8Array): Promise<Response> {
-  const { entries } = readJsonBody(OffsetsBody, body);
+export async function findOffsets({
+  edge,
+  body: { entries },
+}: Call<unknown, unknown, z.infer<typeof OffsetsBody>>): Promise<Shown<typeof OffsetsAnswer>> {
   const { calendar } = edge.broker;
   const asked = entries.map(({ queue, partition, timestamp }, position) => {
     // A number that is too small to be a Unix time of this era counts as milliseconds.
@@ -114,11 +120,13 @@ export async function findOffsets(edge: Edge, body: Uint8Array): Promise<Respons
     return { queue, partition, fromUs: calendar.logUs(fromUs) };
   });
   const found = await readState(edge, (view) => readOffsetsAtTime(view, asked));
-  const rows = new Pieces(arrayPieces(found, (row) => offsetRow(row, calendar)));
-  return pacedJson(edge.clock, objectPieces([['entries', rows]]));
+  return { entries: rows(found, (row) => offsetRow(row, calendar)) };
 }
 
-function offsetRow(row: OffsetAtTime, calendar: Calendar): unknown {
+function offsetRow(
+  row: OffsetAtTime,
+  calendar: Calendar,
+): z.infer<typeof OffsetsAnswer>['entries'][number] {
   const { queue, partition, offset, atUs, highWatermark, logStartOffset, error } = row;
   return {
     queue,
@@ -134,26 +142,25 @@ function offsetRow(row: OffsetAtTime, calendar: Calendar): unknown {
 type ChangedEntry = z.output<typeof ChangedBody>['entries'][number];
 
 /** One entry of the response: its page, or why it has none. */
-interface ChangedAnswer {
+interface ChangedResult {
   readonly queue: string;
   readonly page: ChangedPage | undefined;
   readonly error: 'UNKNOWN_TOPIC_OR_PARTITION' | 'BAD_CURSOR' | undefined;
 }
 
 /** Lists partitions that were written to since a time. */
-export async function listChanged(edge: Edge, body: Uint8Array): Promise<Response> {
-  const { entries } = readJsonBody(ChangedBody, body);
+export async function listChanged({
+  edge,
+  body: { entries },
+}: Call<unknown, unknown, z.infer<typeof ChangedBody>>): Promise<Shown<typeof ChangedAnswer>> {
   const asked = entries.map(changedFilter);
   const { calendar } = edge.broker;
   const { safeUs, responses } = await readState(edge, (view) => readChanged(view, asked, calendar));
-  return pacedJson(
-    edge.clock,
-    objectPieces([
-      ['safeTime', calendar.formatUs(safeUs)],
-      ['safeTimeDegraded', false],
-      ['entries', new Pieces(arrayPieces(responses, (row) => changedRow(row, calendar)))],
-    ]),
-  );
+  return {
+    safeTime: calendar.formatUs(safeUs),
+    safeTimeDegraded: false,
+    entries: rows(responses, (row) => changedRow(row, calendar)),
+  };
 }
 
 /** The filter of an entry. `after` is undefined if its cursor is invalid. */
@@ -173,10 +180,10 @@ function* readChanged(
   view: EngineView,
   asked: readonly ReturnType<typeof changedFilter>[],
   calendar: Calendar,
-): Read<{ readonly safeUs: number; readonly responses: readonly ChangedAnswer[] }> {
+): Read<{ readonly safeUs: number; readonly responses: readonly ChangedResult[] }> {
   // Taken first: what is written while this read is suspended may be missing from its pages.
   const safeUs = safeTimeUs(view);
-  const responses: ChangedAnswer[] = [];
+  const responses: ChangedResult[] = [];
   let rowsLeft = CHANGED_ROWS_MAX;
   for (const { queue, after, ...filter } of asked) {
     if (after === undefined) {
@@ -199,13 +206,16 @@ function changedSinceUs(calendar: Calendar, dateUs: number, nowUs: number): numb
   return logUs > nowUs ? calendar.shownAt(dateUs, nowUs)[0]! : logUs;
 }
 
-function changedRow({ queue, page, error }: ChangedAnswer, calendar: Calendar): unknown {
-  if (page === undefined) return { queue, error };
+function changedRow(
+  { queue, page, error }: ChangedResult,
+  calendar: Calendar,
+): z.infer<typeof ChangedAnswer>['entries'][number] {
+  if (page === undefined) return { queue, error: error! };
   const next = page.next === undefined ? null : writeCursor(page.next);
   return { queue, partitions: page.partitions.map((it) => partitionRow(it, calendar)), next };
 }
 
-function partitionRow(partition: ChangedPartition, calendar: Calendar): unknown {
+function partitionRow(partition: ChangedPartition, calendar: Calendar) {
   const { number, name, lastOffset, logStart, lastWriteUs } = partition;
   return {
     id: partitionIdText(number),

@@ -1,49 +1,31 @@
 // Routes that read by offset, without a cursor or lease.
 
-import { bodyHandler } from '../control.ts';
+import { KEY_ERRORS } from '../../http/operation.ts';
+import { feature, returns, route, takes } from '../contract/index.ts';
 import { MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.ts';
-import { BODY_READ_ERRORS, KEY_ERRORS } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
 import { fetchRecords, findOffsets, listChanged } from './offset-reads.ts';
-import {
-  ChangedAnswer,
-  ChangedBody,
-  FetchAnswer,
-  FetchBody,
-  OffsetsAnswer,
-  OffsetsBody,
-  SCHEMAS,
-} from './schemas.ts';
+import * as schemas from './schemas.ts';
 
-const READ = { method: 'POST', section: 'Reads by offset', errors: BODY_READ_ERRORS } as const;
-
-const ROUTES: readonly RouteRecord[] = [
-  {
-    ...READ,
-    path: '/api/v1/fetch',
-    role: 'read-only',
-    scope: 'tenant',
+export const OFFSET_READS_API = feature({ section: 'Reads by offset', scope: 'tenant', schemas }, [
+  route({
+    on: 'POST /api/v1/fetch',
     id: 'fetch',
+    role: 'read-only',
     input: { tolerated: ['maxBytes'] },
-    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'standby'],
+    errors: [...KEY_ERRORS, 'standby'],
     summary: 'Reads messages starting at an offset, without a cursor or lease.',
     description:
       'Waits up to `maxWaitMs` for `minBytes` to be available. Reads this node’s replica.',
-    body: {
-      schema: FetchBody,
-      isRequired: true,
-      examples: {
-        'wait for new messages': {
-          entries: [{ queue: 'orders', partition: 'cust-42', offset: 17 }],
-          maxWaitMs: 5000,
-        },
+    body: takes(schemas.FetchBody, {
+      'wait for new messages': {
+        entries: [{ queue: 'orders', partition: 'cust-42', offset: 17 }],
+        maxWaitMs: 5000,
       },
-    },
+    }),
     responses: {
-      200: {
-        description: 'The records or an error for each entry.',
-        schema: FetchAnswer,
-        example: {
+      200: returns(
+        schemas.FetchAnswer,
+        {
           entries: [
             {
               queue: 'orders',
@@ -61,34 +43,29 @@ const ROUTES: readonly RouteRecord[] = [
             },
           ],
         },
-      },
+        'The records or an error for each entry.',
+      ),
     },
-    handler: (edge) => (exchange) => fetchRecords(edge, exchange),
-  },
-  {
-    ...READ,
-    path: '/api/v1/fetch/offsets',
-    role: 'read-only',
-    scope: 'tenant',
+    bodyBudget: 'brief',
+    handle: fetchRecords,
+  }),
+  route({
+    on: 'POST /api/v1/fetch/offsets',
     id: 'findOffsets',
+    role: 'read-only',
     summary: 'Finds the first offset at or after a time.',
-    body: {
-      schema: OffsetsBody,
-      isRequired: true,
-      examples: {
-        'a time as text': {
-          entries: [{ queue: 'orders', partition: 'cust-42', timestamp: MILLISECONDS }],
-        },
-        'milliseconds since the epoch': {
-          entries: [{ queue: 'orders', timestamp: 1_790_000_000_000 }],
-        },
+    body: takes(schemas.OffsetsBody, {
+      'a time as text': {
+        entries: [{ queue: 'orders', partition: 'cust-42', timestamp: MILLISECONDS }],
       },
-    },
+      'milliseconds since the epoch': {
+        entries: [{ queue: 'orders', timestamp: 1_790_000_000_000 }],
+      },
+    }),
     responses: {
-      200: {
-        description: 'One offset per entry.',
-        schema: OffsetsAnswer,
-        example: {
+      200: returns(
+        schemas.OffsetsAnswer,
+        {
           entries: [
             {
               queue: 'orders',
@@ -100,27 +77,23 @@ const ROUTES: readonly RouteRecord[] = [
             },
           ],
         },
-      },
+        'One offset per entry.',
+      ),
     },
-    handler: (edge) => bodyHandler(edge, (_exchange, body) => findOffsets(edge, body)),
-  },
-  {
-    ...READ,
-    path: '/api/v1/partitions/changed',
-    role: 'read-only',
-    scope: 'tenant',
+    handle: findOffsets,
+  }),
+  route({
+    on: 'POST /api/v1/partitions/changed',
     id: 'listChangedPartitions',
+    role: 'read-only',
     summary: 'Lists the partitions written to since a given time, with pagination.',
-    body: {
-      schema: ChangedBody,
-      isRequired: true,
-      examples: { 'since a time': { entries: [{ queue: 'orders', since: MILLISECONDS }] } },
-    },
+    body: takes(schemas.ChangedBody, {
+      'since a time': { entries: [{ queue: 'orders', since: MILLISECONDS }] },
+    }),
     responses: {
-      200: {
-        description: 'A page or an error for each entry.',
-        schema: ChangedAnswer,
-        example: {
+      200: returns(
+        schemas.ChangedAnswer,
+        {
           safeTime: MICROSECONDS,
           safeTimeDegraded: false,
           entries: [
@@ -139,10 +112,9 @@ const ROUTES: readonly RouteRecord[] = [
             },
           ],
         },
-      },
+        'A page or an error for each entry.',
+      ),
     },
-    handler: (edge) => bodyHandler(edge, (_exchange, body) => listChanged(edge, body)),
-  },
-];
-
-export const OFFSET_READS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    handle: listChanged,
+  }),
+]);

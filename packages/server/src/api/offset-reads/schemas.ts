@@ -12,7 +12,6 @@ import {
   Payload,
 } from '../fields.ts';
 import { PartitionName } from '../partition-name.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** Most entries of one call. */
 const ENTRIES_MAX = 1024;
@@ -162,8 +161,3 @@ export const ChangedAnswer = z.object({
     ]),
   ),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { FetchBody, OffsetsBody, ChangedBody },
-  responses: { FetchAnswer, OffsetsAnswer, ChangedAnswer },
-};

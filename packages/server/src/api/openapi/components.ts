@@ -10,12 +10,7 @@ const INT32_MAX = 2 ** 31 - 1;
 const { ErrorEnvelope, ...otherErrors } = errorSchemas;
 
 const NAMES: ReadonlyMap<unknown, string> = new Map(
-  [
-    { Error: ErrorEnvelope, ...otherErrors },
-    ...FEATURES.flatMap(({ schemas }) =>
-      'requests' in schemas ? (Object.values(schemas) as object[]) : [schemas],
-    ),
-  ] // OLD
+  [{ Error: ErrorEnvelope, ...otherErrors }, ...FEATURES.map(({ schemas }) => schemas)]
     .flatMap((schemas) => Object.entries(schemas))
     .map(([name, schema]) => [schema, name]),
 );

@@ -15,10 +15,7 @@ describe('the document', () => {
   });
 
   test('gives no two schemas the same name', () => {
-    const names = FEATURES.flatMap(({ schemas }) =>
-      'requests' in schemas ? Object.values(schemas) : [schemas],
-    ) // OLD
-      .flatMap((schemas) => Object.keys(schemas));
+    const names = FEATURES.flatMap(({ schemas }) => Object.keys(schemas));
     expect(names.filter((name, i) => names.indexOf(name) !== i)).toEqual([]);
   });
 

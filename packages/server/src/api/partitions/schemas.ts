@@ -4,10 +4,9 @@ import { WAIT_REASONS } from '@queen-ts/engine';
 import { z } from 'zod';
 import { Count, Microseconds, Offset, PartitionId, Seconds, Uuid } from '../fields.ts';
 import { Pause } from '../flow-control/schemas.ts';
-import { PartitionRow } from '../queues/schemas.ts';
-import { Cap, RetentionHold } from '../pop-mode/schemas.ts';
 import { PoolKeyDetail } from '../pools/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
+import { Cap, RetentionHold } from '../pop-mode/schemas.ts';
+import { PartitionRow } from '../queues/schemas.ts';
 
 const Next = z.string().nullable().describe('`after` of the next page; null on the last page.');
 
@@ -19,7 +18,7 @@ export const PartitionPage = z.object({
   next: Next,
 });
 
-const GroupPartition = z
+export const GroupPartition = z
   .object({
     partition: z.string(),
     partitionId: PartitionId,
@@ -116,8 +115,3 @@ export const Explanation = z
       ),
   })
   .describe('What a group waits for in a partition.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: { PartitionPage, GroupPartitionPage, GroupPartition, Explanation },
-};

@@ -1,10 +1,9 @@
-// How a group consumes a queue, what is in flight for it, and the keys of receipts (docs/reference/pop-mode.md).
+// How a group consumes a queue, and what is in flight for it (docs/reference/pop-mode.md).
 
-import { IN_FLIGHT_STATES, readGroupMode, readInFlight } from '@queen-ts/engine';
+import { readGroupMode, readInFlight } from '@queen-ts/engine';
 import type { GroupMode, InFlightCounts, InFlightMessage } from '@queen-ts/engine';
 import {
   BrokerError,
-  CONSUMPTION,
   consumptionName,
   messageWords,
   partitionIdText,
@@ -12,26 +11,20 @@ import {
   workerHash,
   workerText,
 } from '@queen-ts/protocol';
-import type { Calendar, SetModeCommand, SetModeOutcome } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';
+import type { Calendar, SetModeCommand } from '@queen-ts/protocol';
+import type { z } from 'zod';
 import type { Exchange } from '../../http/exchange.ts';
-import { readJsonBody, readOptionalBody } from '../../http/body/json-body.ts';
-import { queryPage } from '../../http/request/query-parameters.ts';
-import { pathSegment } from '../../http/request/target.ts';
 import { newReceiptSecret } from '../../security/receipts/receipts.ts';
 import { warnOfConflict } from '../configure/conflicts.ts';
+import { Reply } from '../contract/index.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { queryOf, readState, refuseLongNames, submitCommand } from '../control.ts';
 import { missingQueue } from '../flow-control/flow-control.ts';
-import { InFlightRules, ModeBody, ReclaimBody } from './schemas.ts';
 import { capBody } from './cap.ts';
+import { ReclaimBody } from './schemas.ts';
+import type { InFlightAnswer, ModeAnswer, ModeRefusal, ReclaimAnswer } from './schemas.ts';
 
-/** Positions in `/api/v1/consumer-groups/:group/queues/:queue/mode`. */
-const GROUP_SEGMENT = 3;
-const QUEUE_SEGMENT = 5;
-
-const DRAIN_TIMEOUT_MS = 600_000;
-const PAGE = { limitDefault: 100, limitMax: 1000 };
+export const DRAIN_TIMEOUT_MS = 600_000;
 
 const EPHEMERAL_QUEUE =
   'ephemeral queues do not support consumption modes: push to /api/v1/push to create a durable queue';
@@ -39,121 +32,61 @@ const EPHEMERAL_QUEUE =
 const DELETE_IN_FLIGHT =
   'messages are in flight: add the query parameter inFlight=drain or inFlight=force';
 
-/** Status and code of a change that was not made. */
-const REFUSALS: Readonly<Partial<Record<SetModeOutcome['result'], readonly [number, string]>>> = {
-  noQueue: [404, 'no_such_queue'],
-  unsupported: [422, 'not_supported'],
-  versionConflict: [409, 'version_conflict'],
-  inFlight: [409, 'mode_in_flight'],
-  badOptions: [400, 'bad_request'],
-};
-
-function placeOf(exchange: Exchange): { readonly queue: string; readonly group: string } {
-  const group = pathSegment(exchange, GROUP_SEGMENT);
-  return { queue: pathSegment(exchange, QUEUE_SEGMENT), group };
-}
+type Place = Readonly<Record<'queue' | 'group', string>>;
+type Mode = Shown<typeof ModeAnswer>;
+type Refusal<Status extends number> = Reply<Status, Shown<typeof ModeRefusal>>;
 
 /** Sets the mode and options of a group. */
-export async function putMode(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  const sent = readJsonBody(ModeBody, body);
-  return changeMode(
-    edge,
-    { exchange, body },
-    {
-      mode: sent.mode === 'pop' ? CONSUMPTION.POP : CONSUMPTION.ORDERED,
-      options: definedOptions(sent.options ?? {}),
-      replacesOptions: sent.optionsMode === 'replace',
-      inFlight: sent.inFlight ?? 'refuse',
-      drainTimeoutMs: sent.drainTimeoutMs ?? DRAIN_TIMEOUT_MS,
-      expectedVersion: sent.expectedVersion ?? undefined,
-      isDryRun: sent.dryRun === true,
-    },
-  );
-}
-
-/** Returns a group to ordered mode and removes its options. */
-export async function deleteMode(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const asked = query.text('inFlight') ?? 'refuse';
-  const rule = InFlightRules.safeParse(asked);
-  if (!rule.success)
-    throw new QueryError('query parameter inFlight must be refuse, drain or force');
-  return changeMode(
-    edge,
-    { exchange, body: undefined },
-    {
-      mode: CONSUMPTION.ORDERED,
-      options: {},
-      replacesOptions: true,
-      inFlight: rule.data,
-      drainTimeoutMs: DRAIN_TIMEOUT_MS,
-      expectedVersion: query.unsigned('expectedVersion'),
-      isDryRun: query.boolean('dryRun') === true,
-    },
-  );
-}
-
-async function changeMode(
-  edge: Edge,
-  write: { readonly exchange: Exchange; readonly body: Uint8Array | undefined },
+export async function changeMode(
+  { edge, exchange, write, params: place }: Call<Place>,
   change: Omit<SetModeCommand, 'kind' | 'queue' | 'group' | 'secret'>,
-): Promise<Response> {
-  const place = placeOf(write.exchange);
+): Promise<Mode | Reply<202, Mode> | Refusal<400> | Refusal<404> | Refusal<409> | Refusal<422>> {
   // Setting a mode creates the group, so its name must fit the name budget.
   refuseLongNames(place);
-  const secret = newReceiptSecret();
-  const command = { kind: 'setMode', ...place, ...change, secret } as const;
-  const outcome = await submitCommand(edge, write, command);
-  const { result, message, previous } = outcome;
+  const command = { kind: 'setMode', ...place, ...change, secret: newReceiptSecret() } as const;
+  const { result, message, previous, consumption } = await submitCommand(edge, write, command);
   // A node has a depth for every declared ephemeral queue, and for implicit ones of which it owns a partition.
-  if (result === 'noQueue' && edge.ephemeral.depth(place.queue, undefined) !== undefined) {
-    return json({ success: false, code: 'not_supported', error: EPHEMERAL_QUEUE }, 422);
-  }
-  const refusal = REFUSALS[result];
+  if (result === 'noQueue' && edge.ephemeral.depth(place.queue, undefined) !== undefined)
+    return refused(422, 'not_supported', EPHEMERAL_QUEUE);
+  if (result === 'unsupported') return refused(422, 'not_supported', message);
+  if (result === 'versionConflict') return refused(409, 'version_conflict', message);
+  if (result === 'badOptions') return refused(400, 'bad_request', message);
   const found = await readState(edge, (view) => readGroupMode(view, place), 'leader');
-  if (refusal !== undefined || found === undefined) {
-    const [status, code] = refusal ?? [404, 'no_such_queue'];
-    const isInFlight = result === 'inFlight';
-    const inFlight =
-      isInFlight && found !== undefined
-        ? showCounts(found.inFlight, edge.broker.calendar)
-        : undefined;
-    const isDeletion = write.body === undefined;
-    const cause = code === 'no_such_queue' ? missingQueue(place.queue) : message;
-    const error = isInFlight && isDeletion ? DELETE_IN_FLIGHT : cause;
-    return json({ success: false, code, error, inFlight }, status);
+  if (result === 'noQueue' || found === undefined) return noQueue(place.queue);
+  const { calendar } = edge.broker;
+  if (result === 'inFlight') {
+    const error = exchange.req.method === 'DELETE' ? DELETE_IN_FLIGHT : message;
+    return new Reply(409, {
+      success: false,
+      code: 'mode_in_flight',
+      error,
+      inFlight: showCounts(found.inFlight, calendar),
+    });
   }
-  const { consumption } = outcome;
-  const previousMode = consumptionName(previous.mode);
-  const shown = showGroupMode(place, { ...found, consumption }, previousMode, edge.broker.calendar);
-  const warning = change.isDryRun ? undefined : await warnOfConflict(edge, write.exchange, place);
-  return json({ ...shown, warning }, result === 'draining' ? 202 : 200);
-}
-
-/** Shows the mode and options of a group. */
-export async function showMode(edge: Edge, exchange: Exchange): Promise<Response> {
-  const place = placeOf(exchange);
-  const found = await readState(edge, (view) => readGroupMode(view, place));
-  if (found === undefined) return noQueue(missingQueue(place.queue));
-  return json(showGroupMode(place, found, undefined, edge.broker.calendar));
+  const mode = showGroupMode(
+    place,
+    { ...found, consumption },
+    consumptionName(previous.mode),
+    calendar,
+  );
+  const warning = change.isDryRun ? undefined : await warnOfConflict(edge, exchange, place);
+  return result === 'draining' ? new Reply(202, { ...mode, warning }) : { ...mode, warning };
 }
 
 /** Lists a page of in-flight messages. */
-export async function listInFlight(edge: Edge, exchange: Exchange): Promise<Response> {
-  const place = placeOf(exchange);
-  const query = queryOf(exchange);
-  const state = IN_FLIGHT_STATES.find((it) => it === query.text('state'));
-  if (state === undefined && query.text('state') !== undefined) {
-    throw new QueryError('query parameter state must be leased, waiting or ready');
-  }
-  const { limit } = queryPage(query, PAGE);
-  const after = readAfter(query.text('after'));
-  const filter = { ...place, partition: query.text('partition'), state, limit, after };
+export async function listInFlight({
+  edge,
+  params: place,
+  query: { partition, state, limit, after },
+}: Call<Place, Omit<Parameters<typeof readInFlight>[1], keyof Place>>): Promise<
+  Shown<typeof InFlightAnswer> | Refusal<404>
+> {
+  const filter = { ...place, partition, state, limit, after };
   const mode = await readState(edge, (view) => readGroupMode(view, place));
   const found = await readState(edge, (view) => readInFlight(view, filter));
-  if (found === undefined || mode === undefined) return noQueue(missingQueue(place.queue));
+  if (found === undefined || mode === undefined) return noQueue(place.queue);
   const last = found.items.at(-1);
-  return json({
+  return {
     success: true,
     mode: consumptionName(mode.consumption.mode),
     totals: showCounts(found.counts, edge.broker.calendar),
@@ -162,10 +95,12 @@ export async function listInFlight(edge: Edge, exchange: Exchange): Promise<Resp
     capped: found.capped && { ...found.capped, cap: capBody(found.capped.cap) },
     items: found.items.map((it) => showMessage(it, edge.broker.calendar)),
     next: found.isLast || last === undefined ? null : `${last.partitionNumber}-${last.offset}`,
-  });
+  };
 }
 
-function readAfter(text: string | undefined): { partition: number; offset: number } | undefined {
+export function readAfter(
+  text: string | undefined,
+): { partition: number; offset: number } | undefined {
   if (text === undefined) return undefined;
   const match = /^(\d{1,15})-(\d{1,15})$/.exec(text);
   if (match === null)
@@ -174,11 +109,18 @@ function readAfter(text: string | undefined): { partition: number; offset: numbe
 }
 
 /** Releases in-flight messages for redelivery. */
-export async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  const place = placeOf(exchange);
+export async function reclaim({
+  edge,
+  exchange,
+  write,
+  params: place,
+  body: sent = {},
+}: Call<Place, unknown, z.infer<typeof ReclaimBody> | undefined>): Promise<
+  Shown<typeof ReclaimAnswer> | Refusal<404>
+> {
   refuseFieldsInQuery(exchange);
   const { hashKey } = edge.broker;
-  const sent = readOptionalBody(ReclaimBody, body) ?? {};
+
   const { workerId, transactionIds } = sent;
   const command = {
     kind: 'reclaim',
@@ -188,12 +130,12 @@ export async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array):
     messages: transactionIds == null ? undefined : messageWords(hashKey, transactionIds),
     reason: sent.reason?.toWellFormed() ?? '',
   } as const;
-  const { found, released } = await submitCommand(edge, { exchange, body }, command);
-  if (found) return json({ success: true, released });
+  const { found, released } = await submitCommand(edge, write, command);
+  if (found) return { success: true, released };
   if (command.partition === undefined)
-    return noQueue('there is no such queue, or no such group in it');
+    return refused(404, 'no_such_queue', 'there is no such queue, or no such group in it');
   const error = 'there is no such queue, or no such group or partition in it';
-  return json({ success: false, code: 'no_such_partition', error }, 404);
+  return refused(404, 'no_such_partition', error);
 }
 
 /**
@@ -211,23 +153,12 @@ function refuseFieldsInQuery(exchange: Exchange): void {
   throw new BrokerError('bad_request', `${name} ${why}: nothing was released`);
 }
 
-/** Creates a new signing key for receipts. */
-export async function rotateKey(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
-  const command = { kind: 'rotateReceiptKey', secret: newReceiptSecret() } as const;
-  const { keyId, keyCount } = await submitCommand(edge, { exchange, body }, command);
-  return json({ success: true, keyId, keys: keyCount });
-}
-
-function showGroupMode(
-  { queue, group }: { readonly queue: string; readonly group: string },
+export function showGroupMode(
+  { queue, group }: Place,
   { consumption, options, inFlight }: GroupMode,
-  previousMode: string | undefined,
+  previousMode: Mode['previousMode'],
   calendar: Calendar,
-): object {
+): Mode {
   const { drainTimedOutUs } = consumption;
   return {
     success: true,
@@ -245,12 +176,18 @@ function showGroupMode(
   };
 }
 
-function showCounts({ latestDeadlineUs, ...counts }: InFlightCounts, calendar: Calendar): object {
+function showCounts(
+  { latestDeadlineUs, ...counts }: InFlightCounts,
+  calendar: Calendar,
+): Mode['inFlight'] {
   const latestDeadline = latestDeadlineUs === 0 ? null : calendar.formatMs(latestDeadlineUs);
   return { ...counts, latestDeadline };
 }
 
-function showMessage(message: InFlightMessage, calendar: Calendar): object {
+function showMessage(
+  message: InFlightMessage,
+  calendar: Calendar,
+): z.infer<typeof InFlightAnswer>['items'][number] {
   const { partition, partitionNumber, transactionId, offset, state, error } = message;
   return {
     partition,
@@ -268,13 +205,21 @@ function showMessage(message: InFlightMessage, calendar: Calendar): object {
 }
 
 /** Omits the options that were not sent. */
-function definedOptions<T extends object>(
+export function definedOptions<T extends object>(
   options: T,
 ): { [K in keyof T]: Exclude<T[K], undefined> } {
   const sent = Object.entries(options).filter(([, value]) => value !== undefined);
   return Object.fromEntries(sent) as { [K in keyof T]: Exclude<T[K], undefined> };
 }
 
-function noQueue(error: string): Response {
-  return json({ success: false, code: 'no_such_queue', error }, 404);
+export function noQueue(queue: string): Refusal<404> {
+  return refused(404, 'no_such_queue', missingQueue(queue));
+}
+
+function refused<Status extends number>(
+  status: Status,
+  code: z.infer<typeof ModeRefusal>['code'],
+  error: string,
+): Refusal<Status> {
+  return new Reply(status, { success: false, code, error });
 }

@@ -10,15 +10,16 @@ import {
   renderRenew,
 } from '@queen-ts/protocol';
 import type { ReceiptKey, RenewOutcome } from '@queen-ts/protocol';
+import type { z } from 'zod';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/response/responses.ts';
-import { submitCommand } from '../control.ts';
-import { readJsonBody } from '../../http/body/json-body.ts';
-import { paced } from '../../system/paced.ts';
-import type { Write } from '../request-options.ts';
 import { RECEIPTS_A_STEP } from '../../security/receipts/receipts.ts';
-import { RenewBody } from './schemas.ts';
+import { paced } from '../../system/paced.ts';
+import type { Call } from '../contract/index.ts';
+import { submitCommand } from '../control.ts';
+import type { Write } from '../request-options.ts';
+import type { RenewBody } from './schemas.ts';
 
 const MS_PER_SECOND = 1000;
 
@@ -42,8 +43,11 @@ interface Renewed {
 }
 
 /** Renews receipts and returns their replacements. */
-export async function renew(edge: Edge, write: BodyWrite): Promise<Response> {
-  const { items } = readJsonBody(RenewBody, write.body);
+export async function renew({
+  edge,
+  write,
+  body: { items },
+}: Call<unknown, unknown, z.infer<typeof RenewBody>>): Promise<Response> {
   const wanted = items.map(({ receipt, invisibleMs }) => ({ receipt, windowMs: invisibleMs }));
   const { outcome, results } = await submitRenewal(edge, write, { wanted, isExtension: false });
   const renewed = await paced(edge.clock, renewedItems(edge, wanted, { outcome, results }));

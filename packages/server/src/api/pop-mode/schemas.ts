@@ -10,7 +10,6 @@ import {
 } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds, PartitionId } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Window = z.int().min(INVISIBLE_MS_MIN).max(POP_DURATION_MS_MAX);
 const Wait = z.int().min(0).max(WAIT_MS_MAX);
@@ -242,15 +241,3 @@ export const ReceiptKeyAnswer = z.object({
   keyId: Count,
   keys: Count.describe('Number of keys whose receipts are accepted.'),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { ModeBody, RenewBody, ReclaimBody },
-  responses: {
-    ModeAnswer,
-    ModeRefusal,
-    InFlightAnswer,
-    RenewAnswer,
-    ReclaimAnswer,
-    ReceiptKeyAnswer,
-  },
-};

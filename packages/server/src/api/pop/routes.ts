@@ -3,134 +3,94 @@
 import {
   FRAMED_POP_TYPE,
   INVISIBLE_MS_MIN,
-  POP_BATCH_DEFAULT,
   POP_DURATION_MS_MAX,
+  POP_BATCH_DEFAULT,
   POP_TIMEOUT_MS_MAX,
 } from '@queen-ts/protocol';
+import { FILTER_ERRORS } from '../../http/operation.ts';
+import { feature, parameter, rawRoute } from '../contract/index.ts';
 import { LEASE_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
-import { FILTER_ERRORS, ignoredParameter } from '../../http/operation.ts';
-import type { ResponseShape, QueryParameter } from '../../http/operation.ts';
-import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { popLabelsHandler, popPartitionHandler, popQueueHandler } from './pop.ts';
-import { PopAnswer, PopRefusal, SCHEMAS } from './schemas.ts';
+import * as schemas from './schemas.ts';
 
-const QUERY: readonly QueryParameter[] = [
-  {
-    name: 'batch',
-    description: 'Maximum number of messages across all partitions. Values below 1 count as 1.',
-    schema: { type: 'integer', default: POP_BATCH_DEFAULT },
-  },
-  {
-    name: 'wait',
-    description: 'Long poll: wait until messages are available or `timeout` expires.',
-    schema: { type: 'boolean', default: false },
-  },
-  {
-    name: 'timeout',
-    description: `Timeout in milliseconds, up to ${POP_TIMEOUT_MS_MAX}. Default: the node's DEFAULT_TIMEOUT.`,
-    schema: { type: 'integer', minimum: 0 },
-  },
-  {
-    name: 'leaseSeconds',
-    description: 'Lease duration in seconds. If omitted or below 1, the queue’s `leaseTime`.',
-    schema: { type: 'integer' },
-  },
-  {
-    name: 'consumerGroup',
-    description:
-      'Consumer group with its own cursors. If omitted, all consumers share the queue (queue mode).',
-    schema: { type: 'string' },
-  },
-  {
-    name: 'subscriptionMode',
-    description:
-      'Where a new group starts: `new` at the time of its first pop, any other value at the oldest ' +
+const QUERY = {
+  batch: parameter.withDefault(
+    POP_BATCH_DEFAULT,
+    parameter.integer(
+      'Maximum number of messages across all partitions. Values below 1 count as 1.',
+    ),
+  ),
+  wait: parameter.flag('Long poll: wait until messages are available or `timeout` expires.'),
+  timeout: parameter.unsigned(
+    `Timeout in milliseconds, up to ${POP_TIMEOUT_MS_MAX}. Default: the node's DEFAULT_TIMEOUT.`,
+  ),
+  leaseSeconds: parameter.integer(
+    'Lease duration in seconds. If omitted or below 1, the queue’s `leaseTime`.',
+  ),
+  consumerGroup: parameter.text(
+    'Consumer group with its own cursors. If omitted, all consumers share the queue (queue mode).',
+  ),
+  subscriptionMode: parameter.text(
+    'Where a new group starts: `new` at the time of its first pop, any other value at the oldest ' +
       'message. Ignored for an existing group.',
-    schema: { type: 'string' },
-  },
-  {
-    name: 'subscriptionFrom',
-    description:
-      'Where a new group starts: `now` or an ISO 8601 time. Overrides `subscriptionMode`.',
-    schema: { type: 'string' },
-  },
-  {
-    name: 'commitOnDelivery',
-    description: 'At-most-once delivery: no lease and no ack.',
-    schema: { type: 'boolean', default: false },
-  },
-  {
-    name: 'autoAck',
-    description: 'Alias of `commitOnDelivery`.',
-    schema: { type: 'boolean', default: false },
-  },
-  {
-    name: 'conflation',
-    description:
-      'Deliver only the newest message of each partition. Fixed when the group is created.',
-    schema: { type: 'boolean' },
-  },
-  {
-    name: 'where',
-    description:
-      'With a queue and `consumerGroup`: the filter of the group, as text or a JSON list. The first pop stores it.',
-    schema: { type: 'string' },
-  },
-  {
-    name: 'invisibleMs',
-    description:
+  ),
+  subscriptionFrom: parameter.text(
+    'Where a new group starts: `now` or an ISO 8601 time. Overrides `subscriptionMode`.',
+  ),
+  commitOnDelivery: parameter.flag('At-most-once delivery: no lease and no ack.'),
+  autoAck: parameter.flag('Alias of `commitOnDelivery`.'),
+  conflation: parameter.boolean(
+    'Deliver only the newest message of each partition. Fixed when the group is created.',
+  ),
+  where: parameter.text(
+    'With a queue and `consumerGroup`: the filter of the group, as text or a JSON list. The first pop stores it.',
+  ),
+  invisibleMs: parameter.bounded(
+    { minimum: INVISIBLE_MS_MIN, maximum: POP_DURATION_MS_MAX },
+    parameter.integer(
       'Pop mode: visibility timeout in milliseconds. Overrides `leaseSeconds` and must not exceed ' +
-      'the group’s `maxInvisibleMs`.',
-    schema: { type: 'integer', minimum: INVISIBLE_MS_MIN, maximum: POP_DURATION_MS_MAX },
-  },
-  {
-    name: 'workerId',
-    description:
-      'Pop mode: identifies the worker, for groups that limit how many workers share a partition.',
-    schema: { type: 'string' },
-  },
-  {
-    name: 'attemptId',
-    description:
-      'Pop mode: a retry with the same id returns the messages of the first attempt that are still leased. Either mode: with the header `Queen-Pop-Retry: n`, the nth retry releases what earlier tries claimed.',
-    schema: { type: 'string' },
-  },
-  {
-    name: 'frames',
-    description: 'Allows a response in the binary form `QPF1`. The response may still be JSON.',
-    schema: { type: 'boolean', default: false },
-  },
-  {
-    name: 'autopilot',
-    description: 'In a pop of a whole queue, `partitions` defaults to 64.',
-    schema: { type: 'boolean', default: false },
-  },
-];
+        'the group’s `maxInvisibleMs`.',
+    ),
+  ),
+  workerId: parameter.text(
+    'Pop mode: identifies the worker, for groups that limit how many workers share a partition.',
+  ),
+  attemptId: parameter.text(
+    'Pop mode: a retry with the same id returns the messages of the first attempt that are still leased. Either mode: with the header `Queen-Pop-Retry: n`, the nth retry releases what earlier tries claimed.',
+  ),
+  frames: parameter.flag(
+    'Allows a response in the binary form `QPF1`. The response may still be JSON.',
+  ),
+  autopilot: parameter.flag('In a pop of a whole queue, `partitions` defaults to 64.'),
+};
 
-const PARTITIONS: QueryParameter = {
-  name: 'partitions',
-  description: 'Maximum number of partitions to claim. Below 1: as many as needed to fill `batch`.',
-  schema: { type: 'integer', default: 1 },
+const PARTITIONS = {
+  partitions: parameter.withDefault(
+    1,
+    parameter.integer(
+      'Maximum number of partitions to claim. Below 1: as many as needed to fill `batch`.',
+    ),
+  ),
 };
 
 /** The parameters of a pop by namespace or task. */
-export const LABELS_QUERY: readonly QueryParameter[] = [
-  { name: 'namespace', description: 'Label of the queues.', schema: { type: 'string' } },
-  { name: 'task', description: 'Label of the queues.', schema: { type: 'string' } },
-  PARTITIONS,
+export const LABELS_QUERY = {
+  namespace: parameter.text('Label of the queues.'),
+  task: parameter.text('Label of the queues.'),
+  ...PARTITIONS,
   ...QUERY,
-];
+};
 
 /** One parser reads all three routes, so each accepts the parameters of the others. */
-const IGNORED_LABELS = [
-  ignoredParameter('namespace', 'string'),
-  ignoredParameter('task', 'string'),
-];
+const IGNORED_LABELS = {
+  namespace: parameter.ignored('string'),
+  task: parameter.ignored('string'),
+};
 
-const DELIVERED: ResponseShape = {
+const DELIVERED = {
   description:
     'The messages, leased until acknowledged. A group with conflation or a filter also gets 200 for an empty pop.',
-  schema: PopAnswer,
+  schema: schemas.PopAnswer,
   binary: { contentType: FRAMED_POP_TYPE, description: '`QPF1`, only with `frames=true`.' },
   example: {
     success: true,
@@ -159,82 +119,62 @@ const DELIVERED: ResponseShape = {
   },
 };
 
-const RESPONSES: HotRouteRecord['responses'] = {
+const RESPONSES = {
   200: DELIVERED,
   204: {
     description: 'Nothing to deliver; `Queen-Pop-Reason` says why.',
-    headers: ['Queen-Pop-Reason'],
+    headers: ['Queen-Pop-Reason'] as const,
   },
   400: {
     description: 'A parameter is malformed (text), or parameters conflict (JSON).',
-    schema: PopRefusal,
+    schema: schemas.PopRefusal,
     contentType: 'text/plain; charset=utf-8',
     example: { success: false, error: 'namespace or task is required', messages: [] },
   },
 };
 
 const SHARED = {
-  method: 'GET',
+  role: 'read-write',
   takesIdempotencyKey: true,
-  section: 'Pop',
+  countsOwnResponse: true,
+  input: { createsNames: true },
   responses: RESPONSES,
-  errors: [
-    'bad_request',
-    'name_too_long',
-    'overloaded',
-    'internal',
-    'retry',
-    'no_leader',
-    'timeout',
-    'shutting_down',
-    'encryption_key_mismatch',
-  ],
-} as const satisfies Partial<HotRouteRecord>;
+  errors: ['name_too_long', 'encryption_key_mismatch'],
+} as const;
 
-const ROUTES: readonly HotRouteRecord[] = [
-  {
+export const POP_API = feature({ section: 'Pop', scope: 'tenant', schemas }, [
+  rawRoute({
     ...SHARED,
-    path: '/api/v1/pop/queue/:queue',
-    role: 'read-write',
-    scope: 'tenant',
+    on: 'GET /api/v1/pop/queue/:queue',
     id: 'popQueue',
+
     openTo: 'clients',
-    input: { createsNames: true },
     summary: 'Pops messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
-    query: [PARTITIONS, ...QUERY, ...IGNORED_LABELS],
+    query: { ...PARTITIONS, ...QUERY, ...IGNORED_LABELS },
     errors: [...SHARED.errors, ...FILTER_ERRORS],
-    countsOwnResponse: true,
     handler: popQueueHandler,
-  },
-  {
+  }),
+  rawRoute({
     ...SHARED,
-    path: '/api/v1/pop/queue/:queue/partition/:partition',
-    role: 'read-write',
-    scope: 'tenant',
+    on: 'GET /api/v1/pop/queue/:queue/partition/:partition',
     id: 'popPartition',
+
     openTo: 'clients',
-    input: { createsNames: true },
     summary: 'Pops messages from one partition.',
     description: 'Does not create the queue or the partition.',
-    query: [ignoredParameter('partitions', 'integer'), ...QUERY, ...IGNORED_LABELS],
+    query: { partitions: parameter.ignored('integer'), ...QUERY, ...IGNORED_LABELS },
     errors: [...SHARED.errors, ...FILTER_ERRORS],
-    countsOwnResponse: true,
     handler: popPartitionHandler,
-  },
-  {
+  }),
+  rawRoute({
     ...SHARED,
-    path: '/api/v1/pop',
-    role: 'read-write',
-    scope: 'tenant',
+    on: 'GET /api/v1/pop',
     id: 'popLabels',
-    input: { createsNames: true },
+
     summary: 'Pops messages from all queues that match a namespace or task.',
     description: 'At least one of `namespace` and `task` must be given.',
     query: LABELS_QUERY,
-    countsOwnResponse: true,
     handler: popLabelsHandler,
-  },
-];
-
-export const POP_API: HotFeature = { routes: ROUTES, schemas: SCHEMAS };
+  }),
+]);

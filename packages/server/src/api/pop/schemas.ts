@@ -13,7 +13,6 @@ import {
   Receipt,
   Uuid,
 } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const LeaseId = z
   .union([Uuid, Receipt, z.literal('')])
@@ -112,8 +111,3 @@ export const PopRefusal = z.object({
   error: z.string().min(1),
   messages: z.array(z.unknown()).max(0),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: { PopAnswer, PoppedMessage, PopRefusal },
-};

@@ -1,18 +1,14 @@
 // The push routes.
 
 import { BINARY_PUSH_TYPE } from '@queen-ts/protocol';
-import { MESSAGE_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../../http/operation.ts';
-import type { HotFeature, HotRouteRecord } from '../route.ts';
+import { feature, rawRoute, returns } from '../contract/index.ts';
+import { MESSAGE_ID } from '../examples.ts';
 import { pushHandler } from './push.ts';
-import { PushAnswer, PushBody, SCHEMAS } from './schemas.ts';
+import * as schemas from './schemas.ts';
 
-const PUSH: HotRouteRecord = {
-  method: 'POST',
-  path: '/api/v1/push',
+const PUSH = {
   role: 'write-only',
-  scope: 'tenant',
-  id: 'push',
   openTo: 'clients',
   input: {
     createsNames: true,
@@ -20,16 +16,13 @@ const PUSH: HotRouteRecord = {
     reviewsBodyOnDemand: true,
     boundsBodyItself: true,
   },
-  section: 'Push',
-  summary: 'Appends messages to their partitions.',
   description:
     'Items for the same queue and partition are appended together, with offsets in request order. ' +
     'Appends to different partitions are independent. Queues and partitions are created as ' +
     'needed. A `transactionId` repeated within the deduplication window returns `duplicate` and ' +
     'the original message id.',
-  takesIdempotencyKey: true,
   body: {
-    schema: PushBody,
+    schema: schemas.PushBody,
     isRequired: true,
     binary: {
       contentType: BINARY_PUSH_TYPE,
@@ -49,11 +42,9 @@ const PUSH: HotRouteRecord = {
     },
   },
   responses: {
-    201: {
-      description:
-        'One result per item, or counts if a binary body asks for them. An item whose `status` is `error` or `conflict` was not stored.',
-      schema: PushAnswer,
-      example: [
+    201: returns(
+      schemas.PushAnswer,
+      [
         {
           index: 0,
           message_id: MESSAGE_ID,
@@ -63,7 +54,8 @@ const PUSH: HotRouteRecord = {
           offset: 0,
         },
       ],
-    },
+      'One result per item, or counts if a binary body asks for them. An item whose `status` is `error` or `conflict` was not stored.',
+    ),
   },
   errors: [
     ...STORE_ERRORS,
@@ -73,28 +65,32 @@ const PUSH: HotRouteRecord = {
     'timers_disabled',
     'state_full',
   ],
-  handler: pushHandler,
-};
+} as const;
 
-const PUSH_DELAYED: HotRouteRecord = {
-  ...PUSH,
-  path: '/api/v1/push/delayed',
-  id: 'pushDelayed',
-  summary: 'The same as a push, for callers that depend on a delay.',
-  description:
-    'A broker before 0.2.0 ignores `delayMs` and `deliverAt`, and delivers at once. It does not have this path, so it responds with 404 instead.',
-};
-
-const PUSH_CONDITIONAL: HotRouteRecord = {
-  ...PUSH,
-  path: '/api/v1/push/conditional',
-  id: 'pushConditional',
-  summary: 'The same as a push, for callers that depend on `expectedOffset`.',
-  description:
-    'A broker up to 0.3.0 ignores `expectedOffset`, and stores the message. It does not have this path, so it responds with 404 instead.',
-};
-
-export const PUSH_API: HotFeature = {
-  routes: [PUSH, PUSH_DELAYED, PUSH_CONDITIONAL],
-  schemas: SCHEMAS,
-};
+export const PUSH_API = feature({ section: 'Push', scope: 'tenant', schemas }, [
+  rawRoute({
+    ...PUSH,
+    on: 'POST /api/v1/push',
+    id: 'push',
+    summary: 'Appends messages to their partitions.',
+    handler: pushHandler,
+  }),
+  rawRoute({
+    ...PUSH,
+    on: 'POST /api/v1/push/delayed',
+    id: 'pushDelayed',
+    summary: 'The same as a push, for callers that depend on a delay.',
+    description:
+      'A broker before 0.2.0 ignores `delayMs` and `deliverAt`, and delivers at once. It does not have this path, so it responds with 404 instead.',
+    handler: pushHandler,
+  }),
+  rawRoute({
+    ...PUSH,
+    on: 'POST /api/v1/push/conditional',
+    id: 'pushConditional',
+    summary: 'The same as a push, for callers that depend on `expectedOffset`.',
+    description:
+      'A broker up to 0.3.0 ignores `expectedOffset`, and stores the message. It does not have this path, so it responds with 404 instead.',
+    handler: pushHandler,
+  }),
+]);

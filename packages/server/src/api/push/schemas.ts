@@ -5,7 +5,6 @@ import { ERRORS } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds, Offset, SentHeaders, SentPriority, Uuid } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** A value that may be anything but must be there. */
 const AnyValue = z.unknown().refine((value) => value !== undefined, 'is missing');
@@ -34,7 +33,7 @@ export const PushItem = z.object({
   traceId: z.unknown().optional().describe('Ignored here; only a transaction stores it.'),
 });
 
-const DelayableItem = PushItem.extend({
+export const DelayableItem = PushItem.extend({
   delayMs: z
     .number()
     .nullish()
@@ -56,7 +55,7 @@ const verdict = {
 };
 
 /** What became of one item. */
-const PushVerdict = z.union([
+export const PushVerdict = z.union([
   z.object({
     ...verdict,
     status: z.enum(['queued', 'duplicate']),
@@ -84,12 +83,7 @@ const PushVerdict = z.union([
 ]);
 
 /** How many items there were, and how many have each status. */
-const PushCounts = z.object({ count: Count, queued: Count, duplicate: Count, error: Count });
+export const PushCounts = z.object({ count: Count, queued: Count, duplicate: Count, error: Count });
 
 /** One verdict per item, in the order of the request, or counts. */
 export const PushAnswer = z.union([z.array(PushVerdict), PushCounts]);
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { PushBody, PushItem: DelayableItem },
-  responses: { PushAnswer, PushVerdict, PushCounts },
-};

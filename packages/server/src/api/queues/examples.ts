@@ -1,5 +1,6 @@
 // Examples of the queue resources in the OpenAPI document.
 
+import { Reply, returns } from '../contract/index.ts';
 import { PlainError } from '../error-schemas.ts';
 import {
   COUNTS,
@@ -9,14 +10,13 @@ import {
   QUEUE_ID,
   QUEUE_OPTIONS,
 } from '../examples.ts';
-import type { ResponseShape } from '../../http/operation.ts';
 
-/** The 404 of a route that names a queue. */
-export const NO_QUEUE: ResponseShape = {
-  description: 'No such queue.',
-  schema: PlainError,
-  example: { error: 'Queue not found' },
-};
+/** Describes the response of {@link queueNotFound}. */
+export const NO_QUEUE = returns(PlainError, { error: 'Queue not found' }, 'No such queue.');
+
+export function queueNotFound(): Reply<404, { error: string }> {
+  return new Reply(404, { error: 'Queue not found' });
+}
 
 /** A row of the queue list. */
 export const QUEUE_ROW = {

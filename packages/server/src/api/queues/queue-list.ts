@@ -10,102 +10,79 @@ import type {
   QueueView,
 } from '@queen-ts/engine';
 import { partitionIdText, showQueueOptions } from '@queen-ts/protocol';
-import type { Calendar, Piece } from '@queen-ts/protocol';
-import { arrayPieces, objectPieces, Pieces } from '../../http/response/paced-json.ts';
-
-/** The full listing. `kv` and `timers` are the caller's rows and pending timers. */
-export function fullQueueList(
-  queues: readonly QueueView[],
-  { kv, timers }: Record<'kv' | 'timers', { readonly count: number; readonly bytes: number }>,
-  total: number | undefined,
-  calendar: Calendar,
-): Iterable<Piece> {
-  return objectPieces([
-    ['queues', new Pieces(arrayPieces(queues, (row) => fullRow(row, calendar)))],
-    ['kvRows', kv.count],
-    ['kvBytes', kv.bytes],
-    ['timerRows', timers.count],
-    ['timerBytes', timers.bytes],
-    ...(total === undefined ? [] : [['total', total] as const]),
-  ]);
-}
-
-/** The short listing (`?stats=lanes`). */
-export function shortQueueList(queues: readonly QueueLane[], calendar: Calendar): Iterable<Piece> {
-  return objectPieces([
-    ['queues', new Pieces(arrayPieces(queues, (row) => shortRow(row, calendar)))],
-    ['stats', 'lanes'],
-  ]);
-}
+import type { Calendar } from '@queen-ts/protocol';
+import { rows } from '../../http/response/paced-json.ts';
+import type { Shown } from '../contract/index.ts';
+import type * as schemas from './schemas.ts';
 
 /** The detail of one queue. */
 export function queueDetail(
   queue: QueueDetail,
   diskBytes: number | undefined,
   calendar: Calendar,
-): Iterable<Piece> {
-  const { options, totals, partitions, laneBytes } = queue;
+): Shown<typeof schemas.QueueDetail> {
+  const { options, totals, partitions, partitionCount, topicConfigs } = queue;
   const { total, pending, processing, completed, deadLetter, pendingIsLowerBound } = totals;
-  return objectPieces([
-    ['id', formatUuid(queue.id)],
-    ['name', queue.name],
-    ['namespace', options.namespace],
-    ['task', options.task],
-    ['createdAt', calendar.formatUs(queue.createdUs)],
-    ['options', showQueueOptions(options)],
-    ['partitions', new Pieces(arrayPieces(partitions, (row) => partitionRow(row, calendar)))],
-    ['segments', { segments: queue.segments, messages: total }],
-    [
-      'totals',
-      { total, pending, processing, completed, failed: null, deadLetter, pendingIsLowerBound },
-    ],
-    ['retainedBytes', queue.retainedBytes],
-    ...(diskBytes === undefined ? [] : [['diskBytes', diskBytes] as const]),
-    ...(laneBytes === undefined ? [] : [['kafkaRetainedBytes', laneBytes] as const]),
-    ...(queue.topicConfigs?.size
-      ? [['kafkaConfigs', Object.fromEntries(queue.topicConfigs)] as const]
-      : []),
-    ...(queue.route ? [['route', queue.route] as const] : []),
-    ...cutMember(partitions.length, queue.partitionCount),
-  ]);
+  return {
+    id: formatUuid(queue.id),
+    name: queue.name,
+    namespace: options.namespace,
+    task: options.task,
+    createdAt: calendar.formatUs(queue.createdUs),
+    options: showQueueOptions(options),
+    partitions: rows(partitions, (row) => partitionRow(row, calendar)),
+    segments: { segments: queue.segments, messages: total },
+    totals: {
+      total,
+      pending,
+      processing,
+      completed,
+      failed: null,
+      deadLetter,
+      pendingIsLowerBound,
+    },
+    retainedBytes: queue.retainedBytes,
+    diskBytes,
+    kafkaRetainedBytes: queue.laneBytes,
+    kafkaConfigs: topicConfigs?.size ? Object.fromEntries(topicConfigs) : undefined,
+    route: queue.route,
+    ...(partitions.length !== partitionCount && { partitionCount }),
+  };
 }
 
 /** The depth of one queue; `group` as it was asked for. */
-export function queueDepth(depth: QueueDepth, group: string | undefined): Iterable<Piece> {
+export function queueDepth(
+  depth: QueueDepth,
+  group: string | undefined,
+): Shown<typeof schemas.QueueDepth> {
   const { pending, processing, ready, partitionsPending, partitionsReady, conflation } = depth;
-  return objectPieces([
-    ['queue', depth.queue],
-    ['group', group ?? null],
-    ['pending', pending],
-    ['processing', processing],
-    ['ready', ready],
-    ['partitionsPending', partitionsPending],
-    ['partitionsReady', partitionsReady],
-    ['conflation', conflation],
-    ...(depth.where === undefined
-      ? []
-      : ([
-          ['filtered', true],
-          ['where', depth.where],
-        ] as const)),
-    ['effectivePending', conflation ? partitionsPending : pending],
-    ['effectiveReady', conflation ? partitionsReady : ready],
-    ['partitions', new Pieces(arrayPieces(depth.partitions, (row) => row))],
-    ...cutMember(depth.partitions.length, depth.partitionCount),
-  ]);
+  const { where, partitions, partitionCount } = depth;
+  return {
+    queue: depth.queue,
+    group: group ?? null,
+    pending,
+    processing,
+    ready,
+    partitionsPending,
+    partitionsReady,
+    conflation,
+    ...(where !== undefined && { filtered: true, where }),
+    effectivePending: conflation ? partitionsPending : pending,
+    effectiveReady: conflation ? partitionsReady : ready,
+    partitions: rows(partitions, (row) => row),
+    ...(partitions.length !== partitionCount && { partitionCount }),
+  };
 }
 
-/** Says how many there are when a page does not show all of them. */
-function cutMember(shown: number, all: number): readonly (readonly [string, unknown])[] {
-  return shown === all ? [] : [['partitionCount', all]];
-}
-
-function shortRow({ id, name, partitions, createdUs }: QueueLane, calendar: Calendar): unknown {
+export function shortRow(
+  { id, name, partitions, createdUs }: QueueLane,
+  calendar: Calendar,
+): Shown<typeof schemas.ShortRow> {
   const createdAt = calendar.formatUs(createdUs);
   return { id: formatUuid(id), name, queue: name, partitions, createdAt };
 }
 
-function fullRow(queue: QueueView, calendar: Calendar): unknown {
+export function fullRow(queue: QueueView, calendar: Calendar): Shown<typeof schemas.QueueRow> {
   const { name, options, partitions, segments, messages, retainedBytes, createdUs, lag } = queue;
   return {
     id: formatUuid(queue.id),
@@ -131,7 +108,10 @@ function fullRow(queue: QueueView, calendar: Calendar): unknown {
 }
 
 /** One partition of a queue. */
-export function partitionRow(partition: PartitionView, calendar: Calendar): unknown {
+export function partitionRow(
+  partition: PartitionView,
+  calendar: Calendar,
+): Shown<typeof schemas.PartitionRow> {
   const messages: MessageCounts = partition.messages;
   return {
     id: partitionIdText(partition.number),

@@ -1,317 +1,295 @@
 // Queues: listings, deletion, and counts over many.
 
-import { QUEUE_SORTS } from '@queen-ts/engine';
-import { json } from '../../http/response/responses.ts';
+import {
+  QUEUE_SORTS,
+  readBusiestPartitions,
+  readKvUsage,
+  readLabels,
+  readQueueDepth,
+  readQueueDetail,
+  readQueueLanes,
+  readQueuePage,
+  readQueueSizes,
+  readRoute,
+  readTimerUsage,
+} from '@queen-ts/engine';
+import type { PageFilter } from '@queen-ts/engine';
+import { BrokerError, renderDeleteQueue } from '@queen-ts/protocol';
+import { members, rows, verbatim } from '../../http/response/paced-json.ts';
+import { feature, parameter, Reply, returns, route } from '../contract/index.ts';
+import type { Call, Result, Values } from '../contract/index.ts';
+import { readState, submitCommand } from '../control.ts';
 import { MICROSECONDS, PARTITION_ID, QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
-import {
-  BAD_QUERY,
-  flagParameter,
-  ignoredParameter,
-  pageParameters,
-  READ_ERRORS,
-  textFilter,
-  WRITE_ERRORS,
-} from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { NO_QUEUE, overviewExample, PARTITION_ROW, QUEUE_ROW } from './examples.ts';
-import { deleteQueue, listQueues, showDepth, showQueue, showSizes } from './queues.ts';
-import { listBusiest, listLabels, showOverview } from './rollups.ts';
-import {
-  BusiestPartitions,
-  DeleteQueueAnswer,
-  HasReaders,
-  NamespaceList,
-  Overview,
-  QueueDepth,
-  QueueDetail,
-  QueueListing,
-  QueueSizes,
-  RefreshAnswer,
-  TaskList,
-  SCHEMAS,
-} from './schemas.ts';
-
-const QUEUE = '/api/v1/resources/queues/:queue';
-const PARTITION_PAGE = pageParameters({ limitDefault: 10_000, limitMax: 10_000 });
-const OPTIONAL_PARTITIONS = [
+import { NO_QUEUE, overviewExample, PARTITION_ROW, QUEUE_ROW, queueNotFound } from './examples.ts';
+import { fullRow, queueDepth, queueDetail, shortRow } from './queue-list.ts';
+import { busiestRow, showOverview } from './rollups.ts';
+import * as schemas from './schemas.ts';
+const PARTITION_PAGE = parameter.page(10_000, 10_000);
+const OPTIONAL_PARTITIONS = {
   ...PARTITION_PAGE,
-  flagParameter(
-    'includePartitions',
-    '`false` lists no partitions, which is fast for a queue of any size.',
+  includePartitions: parameter.withDefault(
     true,
+    parameter.boolean('`false` lists no partitions, which is fast for a queue of any size.'),
   ),
-];
+};
 
-const READ = { method: 'GET', section: 'Queues', errors: READ_ERRORS } as const;
-
-const QUEUE_READS: readonly RouteRecord[] = [
-  {
-    ...READ,
-    path: '/api/v1/resources/queues',
-    role: 'read-only',
-    scope: 'tenant',
-    id: 'listQueues',
-    summary: 'Lists queues, by default newest first.',
-    query: [
-      textFilter('namespace', 'Only queues with this namespace.'),
-      textFilter('task', 'Only queues with this task.'),
-      textFilter('search', 'Only queues whose name contains this text.'),
-      {
-        name: 'limit',
-        description: 'Maximum number of rows. Default: all.',
-        schema: { type: 'integer', minimum: 0 },
-      },
-      {
-        name: 'offset',
-        description: 'Rows to skip.',
-        schema: { type: 'integer', minimum: 0, default: 0 },
-      },
-      {
-        name: 'sort',
-        description: 'What to sort by. `lag` is the age of the oldest pending message.',
-        schema: { type: 'string', enum: QUEUE_SORTS, default: 'created' },
-      },
-      {
-        name: 'order',
-        description: 'Default: `asc` for `name`, otherwise `desc`.',
-        schema: { type: 'string', enum: ['asc', 'desc'] },
-      },
-      flagParameter('totals', 'Adds the lag of each queue, and `total`, to the full listing.'),
-      {
-        name: 'stats',
-        description: '`lanes` selects the short listing.',
-        schema: { type: 'string' },
-      },
-    ],
-    responses: {
-      200: {
-        description: 'The queues; in the short form with `stats=lanes`.',
-        schema: QueueListing,
-        example: { queues: [QUEUE_ROW], kvRows: 0, kvBytes: 0, timerRows: 0, timerBytes: 0 },
-      },
-      400: BAD_QUERY,
-    },
-    handler: (edge) => (exchange) => listQueues(edge, exchange),
-  },
-  {
-    ...READ,
-    path: QUEUE,
-    role: 'read-only',
-    scope: 'tenant',
-    id: 'showQueue',
-    summary: 'Shows a queue with its partitions.',
-    query: OPTIONAL_PARTITIONS,
-    responses: {
-      200: {
-        description: 'The queue.',
-        schema: QueueDetail,
-        example: {
-          id: QUEUE_ID,
-          name: 'orders',
-          namespace: 'orders',
-          task: '',
-          createdAt: MICROSECONDS,
-          options: QUEUE_OPTIONS,
-          partitions: [PARTITION_ROW],
-          segments: { segments: 3, messages: 12 },
-          totals: {
-            total: 12,
-            pending: 5,
-            processing: 1,
-            completed: 7,
-            failed: null,
-            deadLetter: 0,
-          },
-          retainedBytes: 4096,
-        },
-      },
-      400: BAD_QUERY,
-      404: NO_QUEUE,
-    },
-    handler: (edge) => (exchange) => showQueue(edge, exchange),
-  },
-  {
-    ...READ,
-    path: `${QUEUE}/depth`,
-    role: 'read-only',
-    scope: 'tenant',
-    id: 'showQueueDepth',
-    summary: 'Shows a group’s backlog in a queue.',
-    description:
-      'Reflects every write that was acknowledged before this request. Intended for autoscalers.',
-    query: [
-      textFilter('group', 'Default: the slowest named group, or queue mode if there is none.'),
-      ...OPTIONAL_PARTITIONS,
-    ],
-    responses: {
-      200: {
-        description: 'The depth.',
-        schema: QueueDepth,
-        example: {
-          queue: 'orders',
-          group: 'billing',
-          pending: 5,
-          processing: 1,
-          ready: 4,
-          partitionsPending: 1,
-          partitionsReady: 0,
-          conflation: false,
-          effectivePending: 5,
-          effectiveReady: 4,
-          partitions: [{ partition: 'cust-42', pending: 5, processing: 1, ready: 4 }],
-        },
-      },
-      400: BAD_QUERY,
-      404: NO_QUEUE,
-    },
-    handler: (edge) => (exchange) => showDepth(edge, exchange),
-  },
-  {
-    ...READ,
-    path: `${QUEUE}/sizes`,
-    role: 'read-only',
-    scope: 'tenant',
-    id: 'showQueueSizes',
-    summary: 'Shows retained bytes by partition.',
-    query: PARTITION_PAGE,
-    responses: {
-      200: {
-        description: 'The sizes.',
-        schema: QueueSizes,
-        example: { queue: 'orders', partitions: { 'cust-42': 4096 } },
-      },
-      400: BAD_QUERY,
-      404: NO_QUEUE,
-    },
-    handler: (edge) => (exchange) => showSizes(edge, exchange),
-  },
-];
-
-const DELETE: RouteRecord = {
-  method: 'DELETE',
-  path: QUEUE,
+const DELETE = {
   role: 'admin',
-  scope: 'tenant',
-  id: 'deleteQueue',
-  query: [
-    {
-      name: 'force',
-      description: 'Deletes it even if other queues read it.',
-      schema: { type: 'boolean', default: false },
-    },
-  ],
-  section: 'Queues',
-  summary: 'Deletes a queue and all its data.',
+  query: { force: parameter.flag('Deletes it even if other queues read it.') },
   description: 'The name can be reused immediately.',
-  takesIdempotencyKey: true,
   responses: {
-    200: {
-      description: 'Deleted, or the queue did not exist.',
-      schema: DeleteQueueAnswer,
-      example: { deleted: true, existed: true, queue: 'orders' },
-    },
-    409: {
-      description: 'Other queues read it.',
-      schema: HasReaders,
-      example: {
+    200: returns(
+      schemas.DeleteQueueAnswer,
+      { deleted: true, existed: true, queue: 'orders' },
+      'Deleted, or the queue did not exist.',
+    ),
+    409: returns(
+      schemas.HasReaders,
+      {
         deleted: false,
         code: 'has_readers',
         error: 'other queues read "orders"',
         readers: ['large-orders'],
       },
-    },
+      'Other queues read it.',
+    ),
   },
-  errors: WRITE_ERRORS,
-  handler: (edge) => (exchange) => deleteQueue(edge, exchange),
-};
+} as const;
 
-const DELETE_UNNAMED: RouteRecord = {
-  ...DELETE,
-  path: '/api/v1/resources/queues/',
-  role: 'admin',
-  scope: 'tenant',
-  id: 'deleteUnnamedQueue',
-  summary: 'Deletes the queue whose name is empty.',
-  description: 'Only a configure request can create this queue, and nothing can be pushed to it.',
-  responses: {
-    200: {
-      description: 'Deleted, or the queue did not exist.',
-      schema: DeleteQueueAnswer,
-      example: { deleted: true, existed: true, queue: '' },
-    },
-  },
-  handler: (edge) => (exchange) => deleteQueue(edge, exchange),
-};
-
-const ROLLUPS: readonly RouteRecord[] = [
-  {
-    ...READ,
-    path: '/api/v1/resources/namespaces',
+export const QUEUES_API = feature({ section: 'Queues', scope: 'tenant', schemas }, [
+  route({
+    on: 'GET /api/v1/resources/queues',
+    id: 'listQueues',
     role: 'read-only',
-    scope: 'tenant',
+    summary: 'Lists queues, by default newest first.',
+    query: {
+      namespace: parameter.text('Only queues with this namespace.'),
+      task: parameter.text('Only queues with this task.'),
+      search: parameter.text('Only queues whose name contains this text.'),
+      limit: parameter.unsigned('Maximum number of rows. Default: all.'),
+      offset: parameter.withDefault(0, parameter.unsigned('Rows to skip.')),
+      sort: parameter.withDefault(
+        'created',
+        parameter.choice(
+          'What to sort by. `lag` is the age of the oldest pending message.',
+          QUEUE_SORTS,
+        ),
+      ),
+      order: parameter.choice('Default: `asc` for `name`, otherwise `desc`.', ['asc', 'desc']),
+      totals: parameter.flag('Adds the lag of each queue, and `total`, to the full listing.'),
+      stats: parameter.text('`lanes` selects the short listing.'),
+    },
+    responses: {
+      200: returns(
+        schemas.QueueListing,
+        { queues: [QUEUE_ROW], kvRows: 0, kvBytes: 0, timerRows: 0, timerBytes: 0 },
+        'The queues; in the short form with `stats=lanes`.',
+      ),
+    },
+    async handle({ edge, query }) {
+      const { namespace = '', task = '', search = '', offset, limit, sort, order, totals } = query;
+      const isAscending = order && order === 'asc';
+      const filter = {
+        namespace,
+        task,
+        search,
+        offset,
+        ...(limit !== undefined && { limit }),
+        sort,
+        isAscending,
+        withLag: totals,
+      };
+      const { calendar } = edge.broker;
+      if (query.stats === 'lanes') {
+        const lanes = await readState(edge, (view) => readQueueLanes(view, filter));
+        return { queues: rows(lanes, (row) => shortRow(row, calendar)), stats: 'lanes' };
+      }
+      const page = await readState(edge, (view) => readQueuePage(view, filter));
+      const timers = await readState(edge, readTimerUsage);
+      const kv = await readState(edge, readKvUsage);
+      return {
+        queues: rows(page.rows, (row) => fullRow(row, calendar)),
+        kvRows: kv.count,
+        kvBytes: kv.bytes,
+        timerRows: timers.count,
+        timerBytes: timers.bytes,
+        total: totals ? page.total : undefined,
+      };
+    },
+  }),
+  route({
+    on: 'GET /api/v1/resources/queues/:queue',
+    id: 'showQueue',
+    role: 'read-only',
+    summary: 'Shows a queue with its partitions.',
+    query: OPTIONAL_PARTITIONS,
+    responses: {
+      200: returns(schemas.QueueDetail, {
+        id: QUEUE_ID,
+        name: 'orders',
+        namespace: 'orders',
+        task: '',
+        createdAt: MICROSECONDS,
+        options: QUEUE_OPTIONS,
+        partitions: [PARTITION_ROW],
+        segments: { segments: 3, messages: 12 },
+        totals: {
+          total: 12,
+          pending: 5,
+          processing: 1,
+          completed: 7,
+          failed: null,
+          deadLetter: 0,
+        },
+        retainedBytes: 4096,
+      }),
+      404: NO_QUEUE,
+    },
+    async handle({ edge, params, query }) {
+      const queue = await readState(edge, (view) =>
+        readQueueDetail(view, params.queue, pageOf(query)),
+      );
+      if (queue === undefined) return queueNotFound();
+      // The partitions and lanes of a topic share their blocks.
+      const retainedBytes = Math.max(queue.retainedBytes, queue.laneBytes ?? 0);
+      const diskBytes = edge.broker.diskBytesOf?.(queue.number, retainedBytes);
+      return queueDetail(queue, diskBytes, edge.broker.calendar);
+    },
+  }),
+  route({
+    on: 'GET /api/v1/resources/queues/:queue/depth',
+    id: 'showQueueDepth',
+    role: 'read-only',
+    summary: 'Shows a group’s backlog in a queue.',
+    description:
+      'Reflects every write that was acknowledged before this request. Intended for autoscalers.',
+    query: {
+      group: parameter.filter('Default: the slowest named group, or queue mode if there is none.'),
+      ...OPTIONAL_PARTITIONS,
+    },
+    responses: {
+      200: returns(schemas.QueueDepth, {
+        queue: 'orders',
+        group: 'billing',
+        pending: 5,
+        processing: 1,
+        ready: 4,
+        partitionsPending: 1,
+        partitionsReady: 0,
+        conflation: false,
+        effectivePending: 5,
+        effectiveReady: 4,
+        partitions: [{ partition: 'cust-42', pending: 5, processing: 1, ready: 4 }],
+      }),
+      404: NO_QUEUE,
+    },
+    async handle({ edge, params, query }) {
+      const filter = { ...pageOf(query), group: query.group };
+      const depth = await readState(
+        edge,
+        (view) => readQueueDepth(view, params.queue, filter),
+        'leader',
+      );
+      return depth === undefined ? queueNotFound() : queueDepth(depth, query.group);
+    },
+  }),
+  route({
+    on: 'GET /api/v1/resources/queues/:queue/sizes',
+    id: 'showQueueSizes',
+    role: 'read-only',
+    summary: 'Shows retained bytes by partition.',
+    query: PARTITION_PAGE,
+    responses: {
+      200: returns(schemas.QueueSizes, { queue: 'orders', partitions: { 'cust-42': 4096 } }),
+      404: NO_QUEUE,
+    },
+    async handle({ edge, params: { queue }, query }) {
+      const sizes = await readState(edge, (view) => readQueueSizes(view, queue, query));
+      if (sizes === undefined) return queueNotFound();
+      return { queue, partitions: members(sizes.map(({ name, bytes }) => [name, bytes])) };
+    },
+  }),
+  route({
+    ...DELETE,
+    on: 'DELETE /api/v1/resources/queues/:queue',
+    id: 'deleteQueue',
+    summary: 'Deletes a queue and all its data.',
+    handle: (call) => deleteQueue(call, call.params.queue),
+  }),
+  route({
+    ...DELETE,
+    on: 'DELETE /api/v1/resources/queues/',
+    id: 'deleteUnnamedQueue',
+    role: 'admin',
+    summary: 'Deletes the queue whose name is empty.',
+    description: 'Only a configure request can create this queue, and nothing can be pushed to it.',
+
+    handle: (call) => deleteQueue(call, ''),
+  }),
+  route({
+    on: 'GET /api/v1/resources/namespaces',
     id: 'listNamespaces',
+    role: 'read-only',
     summary: 'Counts queues and messages by namespace.',
     responses: {
-      200: {
-        description: 'The counts.',
-        schema: NamespaceList,
-        example: {
-          namespaces: [
-            { namespace: 'orders', queues: 1, partitions: 2, messages: { total: 12, pending: 4 } },
-          ],
-        },
-      },
+      200: returns(schemas.NamespaceList, {
+        namespaces: [
+          { namespace: 'orders', queues: 1, partitions: 2, messages: { total: 12, pending: 4 } },
+        ],
+      }),
     },
-    handler: (edge) => () => listLabels(edge, 'namespace', 'namespaces'),
-  },
-  {
-    ...READ,
-    path: '/api/v1/resources/tasks',
-    role: 'read-only',
-    scope: 'tenant',
+    async handle({ edge }) {
+      const labels = await readState(edge, (view) => readLabels(view, 'namespace'));
+      return {
+        namespaces: rows(labels, ({ label, queues, partitions, ...messages }) => ({
+          namespace: label,
+          queues,
+          partitions,
+          messages,
+        })),
+      };
+    },
+  }),
+  route({
+    on: 'GET /api/v1/resources/tasks',
     id: 'listTasks',
+    role: 'read-only',
     summary: 'Counts queues and messages by task.',
     responses: {
-      200: {
-        description: 'The counts.',
-        schema: TaskList,
-        example: {
-          tasks: [{ task: 'mail', queues: 1, partitions: 2, messages: { total: 12, pending: 4 } }],
-        },
-      },
+      200: returns(schemas.TaskList, {
+        tasks: [{ task: 'mail', queues: 1, partitions: 2, messages: { total: 12, pending: 4 } }],
+      }),
     },
-    handler: (edge) => () => listLabels(edge, 'task', 'tasks'),
-  },
-  {
-    ...READ,
-    path: '/api/v1/resources/overview',
-    role: 'read-only',
-    scope: 'tenant',
+    async handle({ edge }) {
+      const labels = await readState(edge, (view) => readLabels(view, 'task'));
+      return {
+        tasks: rows(labels, ({ label, queues, partitions, ...messages }) => ({
+          task: label,
+          queues,
+          partitions,
+          messages,
+        })),
+      };
+    },
+  }),
+  route({
+    on: 'GET /api/v1/resources/overview',
     id: 'showOverview',
+    role: 'read-only',
     summary: 'Shows totals across all queues.',
     input: { tolerated: ['totals'] },
-    responses: {
-      200: { description: 'The counts.', schema: Overview, example: overviewExample() },
-    },
-    handler: (edge) => () => showOverview(edge),
-  },
-  {
-    ...READ,
-    path: '/api/v1/resources/partitions',
-    role: 'read-only',
-    scope: 'tenant',
+    responses: { 200: returns(schemas.Overview, overviewExample()) },
+    handle: showOverview,
+  }),
+  route({
+    on: 'GET /api/v1/resources/partitions',
     id: 'listBusiestPartitions',
+    role: 'read-only',
     summary: 'Lists the partitions with the largest backlog.',
-    query: [
-      textFilter('queue', 'Only partitions of this queue.'),
-      ...pageParameters({ limitDefault: 610, limitMax: 10_000 }).slice(0, 1),
-      ignoredParameter('offset', 'integer'),
-    ],
     responses: {
-      200: {
-        description: 'The partitions, largest backlog first.',
-        schema: BusiestPartitions,
-        example: {
+      200: returns(
+        schemas.BusiestPartitions,
+        {
           partitions: [
             {
               queue: 'orders',
@@ -324,32 +302,62 @@ const ROLLUPS: readonly RouteRecord[] = [
             },
           ],
         },
-      },
-      400: BAD_QUERY,
+        'The partitions, largest backlog first.',
+      ),
     },
-    handler: (edge) => (exchange) => listBusiest(edge, exchange),
-  },
-  {
-    method: 'POST',
-    path: '/api/v1/stats/refresh',
-    role: 'admin',
-    scope: 'tenant',
+    query: {
+      queue: parameter.text('Only partitions of this queue.'),
+      limit: parameter.limit(610, 10_000),
+      offset: parameter.ignored('integer'),
+    },
+    async handle({ edge, query: { queue = '', limit } }) {
+      const busiest = await readState(edge, (view) =>
+        readBusiestPartitions(view, { queue, limit }),
+      );
+      return { partitions: rows(busiest, busiestRow) };
+    },
+  }),
+  route({
+    on: 'POST /api/v1/stats/refresh',
     id: 'refreshStats',
-    section: 'Queues',
+    submitsNothing: true,
+    role: 'admin',
     summary: 'Does nothing: statistics are never stale.',
     responses: {
-      200: {
-        description: 'Always succeeds.',
-        schema: RefreshAnswer,
-        example: { success: true, refreshed: false, engine: 'raft' },
-      },
+      200: returns(
+        schemas.RefreshAnswer,
+        { success: true, refreshed: false, engine: 'raft' },
+        'Always succeeds.',
+      ),
     },
-    errors: [],
-    handler: () => () => json({ success: true, refreshed: false, engine: 'raft' }),
-  },
-];
+    handle: () => ({ success: true, refreshed: false, engine: 'raft' }) as const,
+  }),
+]);
 
-export const QUEUES_API: Feature = {
-  routes: [...QUEUE_READS, DELETE, DELETE_UNNAMED, ...ROLLUPS],
-  schemas: SCHEMAS,
-};
+function pageOf({
+  limit,
+  offset,
+  includePartitions,
+}: Values<typeof OPTIONAL_PARTITIONS>): PageFilter {
+  return includePartitions ? { limit, offset } : { limit: 0, offset: 0 };
+}
+
+async function deleteQueue(
+  { edge, write, query }: Call<unknown, { force: boolean }>,
+  queue: string,
+): Promise<Result<typeof DELETE.responses>> {
+  const command = {
+    kind: 'deleteQueue',
+    queue,
+    ...(query.force && { isForced: true as const }),
+  } as const;
+  try {
+    return verbatim(renderDeleteQueue(await submitCommand(edge, write, command)));
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.code !== 'has_readers') throw error;
+    edge.counters.countError(error.code);
+    const found = await readState(edge, (view) => readRoute(view, queue));
+    const readers = found?.readers.flatMap((it) => (it.group === undefined ? it.queue : [])) ?? [];
+    return new Reply(409, { deleted: false, code: error.code, error: error.message, readers });
+  }
+}

@@ -4,16 +4,15 @@ import { z } from 'zod';
 import { QueueOptions } from '../configure/schemas.ts';
 import {
   Count,
+  groupFilter,
   Microseconds,
   Milliseconds,
   PartitionId,
   PendingIsLowerBound,
+  QueueRoute,
   Seconds,
   Uuid,
-  groupFilter,
-  QueueRoute,
 } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const MessageCounts = z.object({
   total: Count,
@@ -24,7 +23,7 @@ const MessageCounts = z.object({
 });
 
 /** One queue of the listing. */
-const QueueRow = z.object({
+export const QueueRow = z.object({
   id: Uuid,
   name: z.string(),
   queue: z.string(),
@@ -46,7 +45,7 @@ const QueueRow = z.object({
   groups: Count.optional().describe('With `totals=true`: groups that read the queue.'),
 });
 
-const ShortRow = z.object({
+export const ShortRow = z.object({
   id: Uuid,
   name: z.string(),
   queue: z.string(),
@@ -224,21 +223,3 @@ export const RefreshAnswer = z.object({
   refreshed: z.literal(false),
   engine: z.literal('raft'),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: {
-    QueueListing,
-    QueueRow,
-    QueueDetail,
-    QueueDepth,
-    QueueSizes,
-    DeleteQueueAnswer,
-    HasReaders,
-    NamespaceList,
-    TaskList,
-    Overview,
-    BusiestPartitions,
-    RefreshAnswer,
-  },
-};

@@ -2,13 +2,14 @@
 
 import { BrokerError, parseTenant, shown, TENANT_BYTES_MAX } from '@queen-ts/protocol';
 import type { CommandOf } from '@queen-ts/protocol';
-import { readJsonBody } from '../../http/body/json-body.ts';
-import { DURABLE, LIMITS_OF, QuotaBody } from './schemas.ts';
-import type { QuotaKind } from './schemas.ts';
+import type { z } from 'zod';
+import { DURABLE, LIMITS_OF } from './schemas.ts';
+import type { QuotaBody, QuotaKind } from './schemas.ts';
 
 /** The command; its quota is undefined when it limits nothing. Throws BrokerError. */
-export function readQuotaBody(bytes: Uint8Array): CommandOf<'setQuota' | 'setFeatureQuota'> {
-  const body = readJsonBody(QuotaBody, bytes);
+export function quotaCommandOf(
+  body: z.infer<typeof QuotaBody>,
+): CommandOf<'setQuota' | 'setFeatureQuota'> {
   const kind = kindNamed(body.kind ?? DURABLE);
   const tenant = tenantNamed(oneOf(body, 'tenant', 'tenantId', 'tenant_id'));
   const enabled = body.enabled ?? true;

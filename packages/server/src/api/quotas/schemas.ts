@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 /** The kind of quota that limits durable queues, and the default. */
 export const DURABLE = 'durable';
@@ -60,17 +59,34 @@ export const QuotaBody = z.strictObject({
   max_queries: Limit,
 });
 
-function quotaOf(kind: QuotaKind): z.ZodObject {
-  const limits = Object.fromEntries(LIMITS_OF[kind].map((name) => [name, Count.nullable()]));
-  return z.object({ kind: z.literal(kind), enabled: z.boolean(), ...limits });
+/** The name of a limit of that kind. */
+export type LimitOf<K extends QuotaKind> = (typeof LIMITS_OF)[K][number];
+
+/** A value for each limit of a kind. */
+export function byLimit<K extends QuotaKind, T>(
+  kind: K,
+  valueOf: (name: LimitOf<K>) => T,
+): Record<LimitOf<K>, T> {
+  return Object.fromEntries(LIMITS_OF[kind].map((name) => [name, valueOf(name)])) as Record<
+    LimitOf<K>,
+    T
+  >;
 }
 
-/** The quota as it was set. */
-export const QuotaAnswer = z.union(
-  ([DURABLE, 'kv', 'streams'] as const).map((kind) =>
-    quotaOf(kind).extend({ success: z.literal(true), tenant: Tenant }),
-  ),
-);
+const quotaOf = <K extends QuotaKind>(kind: K) =>
+  z.object({
+    kind: z.literal(kind),
+    enabled: z.boolean(),
+    ...byLimit(kind, () => Count.nullable()),
+  });
+
+const SET = { success: z.literal(true), tenant: Tenant };
+
+export const QuotaAnswer = z.union([
+  quotaOf(DURABLE).extend(SET),
+  quotaOf('kv').extend(SET),
+  quotaOf('streams').extend(SET),
+]);
 
 /** A tenant's quotas and usage. */
 export const TenantAnswer = quotaOf(DURABLE).extend({
@@ -100,8 +116,3 @@ export const TenantDeletedAnswer = z.object({
   partitionsDeleted: Count.describe('Partitions of those queues.'),
   done: z.literal(true),
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { QuotaBody },
-  responses: { QuotaAnswer, TenantAnswer, TenantListAnswer, TenantDeletedAnswer },
-};

@@ -3,13 +3,11 @@
 import { ENGINE_LIMITS_DEFAULT, readBudgetHolders } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { z } from 'zod';
-import { READ_ERRORS } from '../../http/operation.ts';
 import { principalOf } from '../../http/request/principal.ts';
-import { json } from '../../http/response/responses.ts';
 import { isConfined } from '../../security/auth/claims.ts';
+import { feature, returns, route } from '../contract/index.ts';
 import { readState } from '../control.ts';
 import { Count } from '../fields.ts';
-import type { Feature } from '../route.ts';
 
 const KINDS = {
   jobs: 5200,
@@ -37,7 +35,12 @@ const StateBudgetAnswer = z
           maxBytes: Count.describe(
             "What it may hold beside what the others hold now. A tenant's token gets its largest share.",
           ),
-          kinds: z.object(Object.fromEntries(Object.keys(KINDS).map((kind) => [kind, Count]))),
+          kinds: z.object(
+            Object.fromEntries(Object.keys(KINDS).map((kind) => [kind, Count])) as Record<
+              keyof typeof KINDS,
+              typeof Count
+            >,
+          ),
         }),
       )
       .describe('The ten largest, the largest first.'),
@@ -57,42 +60,39 @@ const StateBudgetAnswer = z
 
 const USAGE = { usedBytes: 6000, maxBytes: 12_000 };
 
-export const STATE_BUDGET_API: Feature = {
-  schemas: { requests: {}, responses: { StateBudgetAnswer } },
-  routes: [
-    {
-      method: 'GET',
-      path: '/api/v1/resources/state-budget',
-      role: 'read-only',
-      scope: 'tenant',
-      section: 'Tenants',
+export const STATE_BUDGET_API = feature(
+  { section: 'Tenants', scope: 'tenant', schemas: { StateBudgetAnswer } },
+  [
+    route({
+      on: 'GET /api/v1/resources/state-budget',
       id: 'stateBudget',
+      role: 'read-only',
       summary: 'Shows how full the memory budget of the state is, and who holds it.',
       description:
         "A tenant's token sees only that tenant. A token that lacks some queues is refused.",
       responses: {
-        200: {
-          description: 'The usage as this node has it.',
-          schema: StateBudgetAnswer,
-          example: {
+        200: returns(
+          StateBudgetAnswer,
+          {
             ...USAGE,
             usedRatio: 0.5,
             tenants: [{ tenant: 'acme', ...USAGE, kinds: KINDS }],
             holders: [{ tenant: 'acme', kind: 'jobs', name: 'reports', bytes: 5200 }],
             truncated: false,
           },
-        },
+          'The usage as this node has it.',
+        ),
       },
-      errors: [...READ_ERRORS, 'forbidden'],
-      handler: (edge) => async (exchange) => {
+      errors: ['forbidden'],
+      handle({ edge, exchange }) {
         const principal = principalOf(exchange);
         if (principal.grants?.includes('*') === false)
           throw new BrokerError('forbidden', 'the state budget needs a token for all queues');
         const max = edge.config.stateBytesMax ?? ENGINE_LIMITS_DEFAULT.stateBytesMax;
         const isOperator = !isConfined(principal) && principal.tenant === DEFAULT_TENANT;
         const only = isOperator ? undefined : principal.tenant;
-        return json(await readState(edge, (view) => readBudgetHolders(view, max, only)));
+        return readState(edge, (view) => readBudgetHolders(view, max, only));
       },
-    },
+    }),
   ],
-};
+);

@@ -1,67 +1,41 @@
 // Shows schedules. Every read sees each write that was acknowledged before it, on any node.
 
 import { formatTimestampMs, utf8Size } from '@queen-ts/base';
-import { readSchedule, readSchedules } from '@queen-ts/engine';
+import { readSchedule } from '@queen-ts/engine';
 import type { ScheduleView } from '@queen-ts/engine';
 import { BrokerError, headersJson, SCHEDULE_LIMITS, shown } from '@queen-ts/protocol';
 import type { Calendar, ScheduleTiming } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json, jsonBytes } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { pathSegment } from '../../http/request/target.ts';
+import { verbatim } from '../../http/response/paced-json.ts';
 import { scheduleBinding } from '../../security/encryption/seal-schedule.ts';
-import { pageOf } from '../timers/reads.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { nextCronMs } from './cron/cron.ts';
 import { cronWarning } from './cron/dialects.ts';
-
-/** The position in `/api/v1/schedules/:name`. */
-const NAME_SEGMENT = 3;
+import type { ScheduleDetail, ScheduleRow } from './schemas.ts';
 
 const NEXT_RUNS = 5;
 
 /** Shows the schedule of the path with its message. */
-export async function showSchedule(edge: Edge, exchange: Exchange): Promise<Response> {
-  const name = nameOf(exchange);
+export async function showSchedule({
+  edge,
+  params,
+}: Call<{ name: string }>): Promise<Shown<typeof ScheduleDetail>> {
+  const name = checkedName(params.name);
   const schedule = await readState(edge, (view) => readSchedule(view, name), 'leader');
   if (schedule === undefined) throw notFound(name);
   const { definition, progress } = schedule;
   const { fingerprint, headers, payload } = definition;
   const nextRuns = progress.isPaused ? [] : runsFrom({ ...definition, nextMs: progress.nextMs });
-  const fields = JSON.stringify({ ...rowOf(schedule, edge.broker.calendar), nextRuns });
-  // The payload is spliced in, because parsing it would round large numbers.
-  const parts = [
-    Buffer.from(fields.slice(0, -1)),
-    ...(headers.length === 0 ? [] : [Buffer.from(',"headers":'), headersJson(headers)]),
-    Buffer.from(',"payload":'),
+  const opened =
     fingerprint.length === 0
       ? payload
-      : edge.encryption.opener.open(payload, scheduleBinding(name, definition)),
-    Buffer.from('}'),
-  ];
-  return jsonBytes(Buffer.concat(parts));
-}
-
-/** Lists schedules by name. */
-export async function listSchedules(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const filter = { prefix: query.text('prefix') ?? '', queue: query.text('queue') || undefined };
-  const page = { ...filter, ...pageOf(query) };
-  const { schedules, isTruncated } = await readState(
-    edge,
-    (view) => readSchedules(view, page),
-    'leader',
-  );
-  return json({
-    schedules: schedules.map((schedule) => rowOf(schedule, edge.broker.calendar)),
-    truncated: isTruncated,
-    nextAfter: isTruncated ? schedules.at(-1)!.name : null,
-  });
-}
-
-/** The schedule of the path. Throws `bad_request`. */
-export function nameOf(exchange: Exchange): string {
-  return checkedName(pathSegment(exchange, NAME_SEGMENT));
+      : edge.encryption.opener.open(payload, scheduleBinding(name, definition));
+  return {
+    ...rowOf(schedule, edge.broker.calendar),
+    nextRuns,
+    headers: headers.length === 0 ? undefined : verbatim(headersJson(headers)),
+    payload: verbatim(opened),
+  };
 }
 
 /** Throws unless a schedule can have this name. */
@@ -88,7 +62,7 @@ export function runsFrom(next: ScheduleTiming & { readonly nextMs: number }): st
   return runs;
 }
 
-function rowOf(schedule: ScheduleView, calendar: Calendar): object {
+export function rowOf(schedule: ScheduleView, calendar: Calendar): Shown<typeof ScheduleRow> {
   const { definition, progress, lastManualMs } = schedule;
   return {
     name: schedule.name,

@@ -1,23 +1,15 @@
 // Routes that define, show, pause, run and delete schedules.
 
-import {
-  BAD_QUERY,
-  KEY_ERRORS,
-  READ_ERRORS,
-  STORE_ERRORS,
-  textFilter,
-  WRITE_ERRORS,
-} from '../../http/operation.ts';
-import type { Operation } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { PAGE } from '../timers/routes.ts';
-import { listSchedules, showSchedule } from './reads.ts';
-import { ScheduleBody, ScheduleDetail, ScheduleList, ScheduleResult, SCHEMAS } from './schemas.ts';
-import { actionHandler, putScheduleHandler } from './writes.ts';
-
-const PATH = '/api/v1/schedules';
-const READ = { scope: 'tenant', section: 'Schedules', method: 'GET', role: 'read-only' } as const;
-const WRITE = { ...READ, role: 'read-write', takesIdempotencyKey: true } as const;
+import { readSchedules } from '@queen-ts/engine';
+import { KEY_ERRORS, STORE_ERRORS } from '../../http/operation.ts';
+import { feature, parameter, returns, route, takesBytes } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import { PAGE } from '../timers/reads.ts';
+import { rowOf, showSchedule } from './reads.ts';
+import * as schemas from './schemas.ts';
+import { act, putSchedule } from './writes.ts';
+const READ = { role: 'read-only' } as const;
+const WRITE = { ...READ, role: 'read-write' } as const;
 
 const NAME = 'daily-report';
 const SENT = { queue: 'reports', cron: '0 9 * * *', timezone: 'Europe/Rome' };
@@ -40,30 +32,24 @@ const ROW = {
   updatedAt: '2026-01-01T00:00:00.000000Z',
 };
 
-function result(description: string, fields: object): Operation['responses'] {
-  const example = { name: NAME, nextRuns: NEXT_RUNS, ...fields };
-  return { 200: { description, schema: ScheduleResult, example } };
-}
+const result = (description: string, fields: object) => ({
+  200: returns(schemas.ScheduleResult, { name: NAME, nextRuns: NEXT_RUNS, ...fields }, description),
+});
 
-const ROUTES: readonly RouteRecord[] = [
-  {
+export const SCHEDULES_API = feature({ section: 'Schedules', scope: 'tenant', schemas }, [
+  route({
     ...WRITE,
-    method: 'PUT',
-    path: `${PATH}/:name`,
-    input: { createsNames: true, unsupported: ['expectedOffset'] },
+    on: 'PUT /api/v1/schedules/:name',
     id: 'putSchedule',
+    input: { createsNames: true, unsupported: ['expectedOffset'] },
     summary: 'Creates a schedule, or replaces its definition.',
     description:
       'A schedule appends a message to its queue at each occurrence, exactly once. ' +
       'Repeating a request changes nothing, and a paused schedule stays paused.',
-    body: {
-      schema: ScheduleBody,
-      isRequired: true,
-      examples: {
-        cron: { ...SENT, payload: PAYLOAD },
-        interval: { queue: 'reports', everyMs: 3_600_000, missed: 'none', payload: PAYLOAD },
-      },
-    },
+    body: takesBytes(schemas.ScheduleBody, {
+      cron: { ...SENT, payload: PAYLOAD },
+      interval: { queue: 'reports', everyMs: 3_600_000, missed: 'none', payload: PAYLOAD },
+    }),
     responses: result('`created`, `updated` or `unchanged`.', { status: 'created' }),
     errors: [
       ...STORE_ERRORS,
@@ -72,80 +58,82 @@ const ROUTES: readonly RouteRecord[] = [
       'timers_disabled',
       'state_full',
     ],
-    handler: putScheduleHandler,
-  },
-  {
+    handle: putSchedule,
+  }),
+  route({
     ...READ,
-    path: PATH,
+    on: 'GET /api/v1/schedules',
     id: 'listSchedules',
     summary: 'Lists schedules by name.',
-    query: [
-      textFilter('prefix', 'Only schedules whose name starts with it.'),
-      textFilter('queue', 'Only schedules that append to this queue.'),
+    query: {
+      prefix: parameter.text('Only schedules whose name starts with it.'),
+      queue: parameter.filter('Only schedules that append to this queue.'),
       ...PAGE,
-    ],
-    responses: {
-      200: {
-        description: 'A page without payloads.',
-        schema: ScheduleList,
-        example: { schedules: [ROW], truncated: false, nextAfter: null },
-      },
-      400: BAD_QUERY,
     },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => listSchedules(edge, exchange),
-  },
-  {
+    responses: {
+      200: returns(
+        schemas.ScheduleList,
+        { schedules: [ROW], truncated: false, nextAfter: null },
+        'A page without payloads.',
+      ),
+    },
+    async handle({ edge, query }) {
+      const page = { ...query, prefix: query.prefix ?? '' };
+      const { schedules, isTruncated } = await readState(
+        edge,
+        (view) => readSchedules(view, page),
+        'leader',
+      );
+      const nextAfter = isTruncated ? schedules.at(-1)!.name : null;
+      return {
+        schedules: schedules.map((it) => rowOf(it, edge.broker.calendar)),
+        truncated: isTruncated,
+        nextAfter,
+      };
+    },
+  }),
+  route({
     ...READ,
-    path: `${PATH}/:name`,
+    on: 'GET /api/v1/schedules/:name',
     id: 'showSchedule',
     summary: 'Shows a schedule with its message and its next runs.',
     responses: {
-      200: {
-        description: 'The schedule.',
-        schema: ScheduleDetail,
-        example: { ...ROW, nextRuns: NEXT_RUNS, payload: PAYLOAD },
-      },
+      200: returns(schemas.ScheduleDetail, { ...ROW, nextRuns: NEXT_RUNS, payload: PAYLOAD }),
     },
-    errors: [...READ_ERRORS, ...KEY_ERRORS, 'schedule_not_found'],
-    handler: (edge) => (exchange) => showSchedule(edge, exchange),
-  },
-  {
+    errors: [...KEY_ERRORS, 'schedule_not_found'],
+    handle: showSchedule,
+  }),
+  route({
     ...WRITE,
-    method: 'DELETE',
-    path: `${PATH}/:name`,
+    on: 'DELETE /api/v1/schedules/:name',
     id: 'deleteSchedule',
     summary: 'Deletes a schedule.',
     description: 'The messages that it has appended stay.',
     responses: result('`deleted` or `absent`.', { status: 'deleted', nextRuns: [] }),
-    errors: WRITE_ERRORS,
-    handler: (edge) => actionHandler(edge, 'delete'),
-  },
-  {
+    handle: (call) => act(call, 'delete'),
+  }),
+  route({
     ...WRITE,
-    method: 'POST',
-    path: `${PATH}/:name/pause`,
+    on: 'POST /api/v1/schedules/:name/pause',
     id: 'pauseSchedule',
     summary: 'Stops a schedule from firing.',
     responses: result('`updated` or `unchanged`.', { status: 'updated', nextRuns: [] }),
-    errors: [...WRITE_ERRORS, 'schedule_not_found'],
-    handler: (edge) => actionHandler(edge, 'pause'),
-  },
-  {
+    errors: ['schedule_not_found'],
+    handle: (call) => act(call, 'pause'),
+  }),
+  route({
     ...WRITE,
-    method: 'POST',
-    path: `${PATH}/:name/resume`,
+    on: 'POST /api/v1/schedules/:name/resume',
     id: 'resumeSchedule',
     summary: 'Lets a paused schedule fire again.',
     description: 'It continues with the first occurrence after now.',
     responses: result('`updated` or `unchanged`.', { status: 'updated' }),
-    errors: [...WRITE_ERRORS, 'schedule_not_found'],
-    handler: (edge) => actionHandler(edge, 'resume'),
-  },
-  {
+    errors: ['schedule_not_found'],
+    handle: (call) => act(call, 'resume'),
+  }),
+  route({
     ...WRITE,
-    method: 'POST',
-    path: `${PATH}/:name/run`,
+    on: 'POST /api/v1/schedules/:name/run',
     id: 'runSchedule',
     summary: "Appends a schedule's message now.",
     description: 'It also works while the schedule is paused, and does not move the next run.',
@@ -154,8 +142,6 @@ const ROUTES: readonly RouteRecord[] = [
       transactionId: `schedule:${NAME}@manual-019b76da-a800-7000-8000-000000000000`,
     }),
     errors: [...STORE_ERRORS, 'maintenance', 'schedule_not_found'],
-    handler: (edge) => actionHandler(edge, 'run'),
-  },
-];
-
-export const SCHEDULES_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    handle: (call) => act(call, 'run'),
+  }),
+]);

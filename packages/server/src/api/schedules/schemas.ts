@@ -11,7 +11,6 @@ import {
   SentHeaders,
   SentPriority,
 } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Missed = z
   .enum(MISSED_POLICIES)
@@ -69,7 +68,7 @@ export const ScheduleResult = z
   })
   .describe('The result of a change to a schedule.');
 
-const ScheduleRow = z
+export const ScheduleRow = z
   .object({
     name: z.string(),
     queue: z.string(),
@@ -114,8 +113,3 @@ export const ScheduleList = z
     nextAfter: z.string().nullable().describe('Pass it as `after` for the next page.'),
   })
   .describe('A page of schedules, by name.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { ScheduleBody },
-  responses: { ScheduleResult, ScheduleRow, ScheduleDetail, ScheduleList },
-};

@@ -11,34 +11,36 @@ import {
 } from '@queen-ts/protocol';
 import type { OutcomeFor, ScheduleCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { bodyHandler, readState, requireCapability, submitCommand } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { requestOptions } from '../request-options.ts';
 import { principalOf } from '../../http/request/principal.ts';
-import type { Handler } from '../route.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { refusal, readState, requireCapability, submitCommand } from '../control.ts';
+import { requestOptions } from '../request-options.ts';
 import { cronProblem } from './cron/cron.ts';
 import { cronWarning } from './cron/dialects.ts';
-import { nameOf, notFound, runsFrom } from './reads.ts';
+import { checkedName, notFound, runsFrom } from './reads.ts';
+import type { ScheduleResult } from './schemas.ts';
 
-/** Creates the handler of `PUT /schedules/:name`. */
-export function putScheduleHandler(edge: Edge): Handler {
-  const { statementTimeoutMs: timeoutMs } = edge.config;
-  return bodyHandler(edge, async (exchange, body) => {
-    const name = nameOf(exchange);
-    // A sealed payload is bound to its partition, so the leader cannot choose it.
-    const stored = await readState(edge, (view) => readSchedule(view, name), 'leader');
-    const definition = readDefinition(edge, exchange, body, stored?.definition.partition ?? name);
-    if (definition.priority) await requireCapability(edge, 'envelopes', "a schedule's priority");
-    const outcome = await edge.encryption.submit(
-      { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE },
-      requestOptions(edge, { exchange, body, timeoutMs }),
-    );
-    if (outcome.kind === 'schedule') return respond(name, outcome);
-    assert(outcome.kind === 'refused', () => `a schedule came to ${outcome.kind}`);
-    const { code, message, retryAfterSeconds } = outcome;
-    throw new BrokerError(code, message, { retryAfterSeconds });
-  });
+/** Creates a schedule, or replaces its definition. */
+export async function putSchedule({
+  edge,
+  exchange,
+  write,
+  params,
+  body,
+}: Call<{ name: string }, unknown, Uint8Array>): Promise<Shown<typeof ScheduleResult>> {
+  const name = checkedName(params.name);
+  // A sealed payload is bound to its partition, so the leader cannot choose it.
+  const stored = await readState(edge, (view) => readSchedule(view, name), 'leader');
+  const definition = readDefinition(edge, exchange, body, stored?.definition.partition ?? name);
+  if (definition.priority) await requireCapability(edge, 'envelopes', "a schedule's priority");
+  const outcome = await edge.encryption.submit(
+    { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE },
+    requestOptions(edge, { ...write, timeoutMs: edge.config.statementTimeoutMs }),
+  );
+  if (outcome.kind === 'refused') throw refusal(outcome);
+  assert(outcome.kind === 'schedule', () => `a schedule came to ${outcome.kind}`);
+  return respond(name, outcome);
 }
 
 /** Reads and checks the body of `PUT /schedules/:name`. `partition` applies unless the body names one. */
@@ -62,25 +64,20 @@ export function readDefinition(
   return definition;
 }
 
-/** Creates the handler of an action on the schedule of the path. Deleting one that does not exist is no error. */
-export function actionHandler(edge: Edge, op: Exclude<ScheduleCommand['op'], 'put'>): Handler {
-  return async (exchange) => {
-    const name = nameOf(exchange);
-    const outcome = await submitCommand(edge, { exchange }, { kind: 'schedule', op, name });
-    if (outcome.status === 'absent' && op !== 'delete') throw notFound(name);
-    return respond(name, outcome);
-  };
+/** Acts on the schedule of the path. Deleting one that does not exist is no error. */
+export async function act(
+  { edge, write, params }: Call<{ name: string }>,
+  op: Exclude<ScheduleCommand['op'], 'put'>,
+): Promise<Shown<typeof ScheduleResult>> {
+  const name = checkedName(params.name);
+  const outcome = await submitCommand(edge, write, { kind: 'schedule', op, name });
+  if (outcome.status === 'absent' && op !== 'delete') throw notFound(name);
+  return respond(name, outcome);
 }
 
 function respond(
   name: string,
   { status, next, transactionId, jobId }: OutcomeFor<'schedule'>,
-): Response {
-  return json({
-    name,
-    status,
-    nextRuns: next === undefined ? [] : runsFrom(next),
-    transactionId,
-    jobId,
-  });
+): Shown<typeof ScheduleResult> {
+  return { name, status, nextRuns: next === undefined ? [] : runsFrom(next), transactionId, jobId };
 }

@@ -2,13 +2,14 @@
 
 import type { MemberView, NodeId, NodeView } from '@queen-ts/cluster';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
+import { stateOf } from '../../metrics/raft-view.ts';
 import { isUnavailable, REPORT_TIMEOUT_US } from '../../monitoring/monitor.ts';
 import type { NodeFacts } from '../../monitoring/node-facts.ts';
-import { stateOf } from '../../metrics/raft-view.ts';
 import { measureSkew } from '../../node/clock/member-clocks.ts';
 import type { Skew } from '../../node/clock/member-clocks.ts';
 import { instant, rounded } from '../analytics/history-query.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import type { MemberFactsList } from './schemas.ts';
 
 /** What one member told; each part is absent if it did not. */
 interface Probe {
@@ -19,7 +20,7 @@ interface Probe {
 }
 
 /** Asks all members at once. */
-export async function showMembers(edge: Edge): Promise<Response> {
+export async function showMembers({ edge }: Call): Promise<Shown<typeof MemberFactsList>> {
   const own = edge.admin.view();
   const probes = await Promise.all(own.members.map(({ nodeId }) => probe(edge, nodeId)));
   // Only the leader knows how far the others are. A deposed one may not have heard of its successor.
@@ -29,7 +30,7 @@ export async function showMembers(edge: Edge): Promise<Response> {
   const nodesMissing = own.members
     .filter((_, i) => probes[i]!.error !== undefined)
     .map(({ nodeId }) => nodeId);
-  return json({
+  return {
     clusterId: own.clusterId,
     clusterVersion: own.clusterVersion,
     leaderId: own.leaderId,
@@ -49,7 +50,7 @@ export async function showMembers(edge: Edge): Promise<Response> {
       link: probes[i]!.facts?.link,
       numbersUsed: probes[i]!.facts?.numbersUsed,
     })),
-  });
+  };
 }
 
 async function probe(edge: Edge, nodeId: number): Promise<Probe> {
@@ -67,11 +68,11 @@ async function probe(edge: Edge, nodeId: number): Promise<Probe> {
   return result;
 }
 
-function showMember(member: MemberView, { view, error }: Probe): object {
+function showMember(member: MemberView, { view, error }: Probe) {
   return {
     nodeId: member.nodeId,
     role: member.role,
-    state: view === undefined ? 'unreachable' : stateOf(view),
+    state: view === undefined ? ('unreachable' as const) : stateOf(view),
     reachable: view !== undefined,
     identityRefused: view?.isIdentityRefused ?? false,
     error: error ?? null,
@@ -96,7 +97,7 @@ function showMember(member: MemberView, { view, error }: Probe): object {
   };
 }
 
-function showProgress(nodeId: number, leader: NodeView | undefined): object {
+function showProgress(nodeId: number, leader: NodeView | undefined) {
   const seen = leader?.members.find((member) => member.nodeId === nodeId);
   if (leader === undefined || seen === undefined) return { lagEntries: null, heartbeatAgeMs: null };
   const { matchIndex, heardAgeMs } = seen;
@@ -106,7 +107,7 @@ function showProgress(nodeId: number, leader: NodeView | undefined): object {
   };
 }
 
-function showFacts({ facts, clock }: Probe): object {
+function showFacts({ facts, clock }: Probe) {
   if (facts === undefined || clock === undefined) {
     const times = {
       wallClock: null,

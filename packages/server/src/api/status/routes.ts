@@ -1,34 +1,19 @@
 // Status: the facts of all members, and Queen MQ's summaries of queues and of the node.
 
-import {
-  MONITORING_READ,
-  RANGE_EXAMPLE,
-  RANGE_QUERY,
-  SELECTION_QUERY,
-} from '../analytics/routes.ts';
-import { PlainError } from '../error-schemas.ts';
+import { formatUuid } from '@queen-ts/base';
+import { readQueueDetail } from '@queen-ts/engine';
+import { showQueueOptions } from '@queen-ts/protocol';
+import { rows } from '../../http/response/paced-json.ts';
+import { RANGE_QUERY, SELECTION_QUERY } from '../analytics/history-query.ts';
+import { RANGE_EXAMPLE } from '../analytics/routes.ts';
+import { feature, parameter, returns, route } from '../contract/index.ts';
+import { readState } from '../control.ts';
 import { COUNTS, MICROSECONDS, MILLISECONDS, QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
-import { BAD_QUERY, pageParameters } from '../../http/operation.ts';
+import { NO_QUEUE, queueNotFound } from '../queues/examples.ts';
+import { partitionRow } from '../queues/queue-list.ts';
 import { QUEUES_API } from '../queues/routes.ts';
-import type { Feature, RouteRecord } from '../route.ts';
 import { showMembers } from './members.ts';
-import {
-  PARTITION_PAGE,
-  showBuffers,
-  showProcess,
-  showQueueStatus,
-  showSharedState,
-} from './node-status.ts';
-import {
-  BufferStatus,
-  MemberFactsList,
-  ProcessStatus,
-  QueueStatus,
-  SCHEMAS,
-  SharedState,
-  StatusAnalytics,
-  StatusSummary,
-} from './schemas.ts';
+import * as schemas from './schemas.ts';
 import { showAnalytics, showStatus } from './summary.ts';
 
 const MEMBER = {
@@ -95,19 +80,17 @@ const SUMMARY = {
   engine: 'raft',
 };
 
-const OF_NODES: readonly RouteRecord[] = [
-  {
-    ...MONITORING_READ,
-    path: '/api/v1/status/members',
-    scope: 'cluster',
-    servesWithoutLeader: true,
+export const STATUS_API = feature({ section: 'Monitoring', scope: 'cluster', schemas }, [
+  route({
+    role: 'read-only',
+    on: 'GET /api/v1/status/members',
     id: 'showMemberFacts',
+    servesWithoutLeader: true,
     summary: 'Shows the role, progress, versions, clock, disk, files and memory of every member.',
     responses: {
-      200: {
-        description: 'The members, including those that did not respond.',
-        schema: MemberFactsList,
-        example: {
+      200: returns(
+        schemas.MemberFactsList,
+        {
           clusterId: QUEUE_ID,
           clusterVersion: 5,
           leaderId: 1,
@@ -117,157 +100,148 @@ const OF_NODES: readonly RouteRecord[] = [
           nodesMissing: [],
           members: [MEMBER],
         },
-      },
+        'The members, including those that did not respond.',
+      ),
     },
-    errors: [],
-    handler: (edge) => () => showMembers(edge),
-  },
-  {
-    ...MONITORING_READ,
-    path: '/status',
-    scope: 'cluster',
+    handle: showMembers,
+  }),
+  route({
+    role: 'read-only',
+    on: 'GET /status',
     id: 'showProcessStatus',
     summary: 'Shows which process responds.',
     responses: {
-      200: {
-        description: 'The process.',
-        schema: ProcessStatus,
-        example: {
-          status: 'ok',
-          engine: 'raft',
-          nodeId: 1,
-          hostname: 'queen-0',
-          version: '0.6.0',
-          uptimeSeconds: 3600,
-        },
-      },
+      200: returns(schemas.ProcessStatus, {
+        status: 'ok',
+        engine: 'raft',
+        nodeId: 1,
+        hostname: 'queen-0',
+        version: '0.6.0',
+        uptimeSeconds: 3600,
+      }),
     },
-    errors: [],
-    handler: (edge) => () => showProcess(edge),
-  },
-  {
-    ...MONITORING_READ,
-    path: '/api/v1/status/buffers',
-    scope: 'cluster',
+    handle({ edge }) {
+      const { nodeId, hostname, version, uptimeSeconds } = edge.admin.view();
+      return { status: 'ok', engine: 'raft', nodeId, hostname, version, uptimeSeconds };
+    },
+  }),
+  route({
+    role: 'read-only',
+    on: 'GET /api/v1/status/buffers',
     id: 'showBuffers',
     summary: 'Shows how many log entries this node has not applied.',
     responses: {
-      200: {
-        description: 'The count.',
-        schema: BufferStatus,
-        example: { pending: 0, failed: 0, worker: 0, engine: 'raft', spool: false },
-      },
+      200: returns(schemas.BufferStatus, {
+        pending: 0,
+        failed: 0,
+        worker: 0,
+        engine: 'raft',
+        spool: false,
+      }),
     },
-    errors: [],
-    handler: (edge) => () => showBuffers(edge),
-  },
-  {
-    ...MONITORING_READ,
-    path: '/api/v1/system/shared-state',
-    role: 'admin',
-    scope: 'cluster',
+    handle({ edge }) {
+      const { lastIndex, appliedIndex } = edge.broker.status();
+      const pending = Math.max(0, lastIndex - appliedIndex);
+      return { pending, failed: 0, worker: 0, engine: 'raft', spool: false };
+    },
+  }),
+  route({
+    on: 'GET /api/v1/system/shared-state',
     id: 'showSharedState',
+    role: 'admin',
     summary: 'Shows how far this node’s copy of the replicated state is.',
     responses: {
-      200: {
-        description: 'The log positions.',
-        schema: SharedState,
-        example: {
-          enabled: true,
-          reason: 'raft_state_machine',
-          appliedIndex: 1200,
-          durableIndex: 1200,
-          queues: 1,
-        },
-      },
+      200: returns(schemas.SharedState, {
+        enabled: true,
+        reason: 'raft_state_machine',
+        appliedIndex: 1200,
+        durableIndex: 1200,
+        queues: 1,
+      }),
     },
-    errors: [],
-    handler: (edge) => () => showSharedState(edge),
-  },
-];
-
-const OF_QUEUES: readonly RouteRecord[] = [
-  {
-    ...MONITORING_READ,
-    path: '/api/v1/status',
-    scope: 'tenant',
+    handle({ edge }) {
+      const { appliedIndex, durableIndex } = edge.admin.view();
+      const { queues } = edge.broker.status();
+      return { enabled: true, reason: 'raft_state_machine', appliedIndex, durableIndex, queues };
+    },
+  }),
+  route({
+    role: 'read-only',
+    on: 'GET /api/v1/status',
     id: 'showStatus',
+    scope: 'tenant',
     summary: 'Shows throughput over a range, and the totals of the queues that hold messages.',
-    query: [...RANGE_QUERY, ...SELECTION_QUERY],
+    query: { ...RANGE_QUERY, ...SELECTION_QUERY },
     responses: {
-      200: {
-        description: 'The summary; throughput is newest first.',
-        schema: StatusSummary,
-        example: SUMMARY,
-      },
-      400: BAD_QUERY,
+      200: returns(schemas.StatusSummary, SUMMARY, 'The summary; throughput is newest first.'),
     },
-    handler: (edge) => (exchange) => showStatus(edge, exchange),
-  },
+    handle: showStatus,
+  }),
   {
     ...QUEUES_API.routes.find(({ id }) => id === 'listQueues')!,
     path: '/api/v1/status/queues',
-    section: MONITORING_READ.section,
     id: 'listQueueStatus',
+    section: 'Monitoring',
     summary: 'Lists queues, exactly as `/api/v1/resources/queues` does.',
   },
-  {
-    ...MONITORING_READ,
-    path: '/api/v1/status/queues/:queue',
-    scope: 'tenant',
+  route({
+    role: 'read-only',
+    on: 'GET /api/v1/status/queues/:queue',
     id: 'showQueueStatus',
-    summary: 'Shows a queue with its options, totals and partitions.',
-    query: pageParameters(PARTITION_PAGE),
-    responses: {
-      200: {
-        description: 'The queue.',
-        schema: QueueStatus,
-        example: {
-          queue: {
-            id: QUEUE_ID,
-            name: 'orders',
-            namespace: 'orders',
-            task: '',
-            priority: 0,
-            createdAt: MICROSECONDS,
-            config: QUEUE_OPTIONS,
-          },
-          partitions: [],
-          partitionCount: 2,
-          totals: { messages: COUNTS },
-        },
-      },
-      400: BAD_QUERY,
-      404: {
-        description: 'No such queue.',
-        schema: PlainError,
-        example: { error: 'Queue not found' },
-      },
-    },
-    handler: (edge) => (exchange) => showQueueStatus(edge, exchange),
-  },
-  {
-    ...MONITORING_READ,
-    path: '/api/v1/status/analytics',
     scope: 'tenant',
-    id: 'showStatusAnalytics',
-    summary: 'Counts the messages pushed in a range.',
-    query: [...RANGE_QUERY, ...SELECTION_QUERY],
+    summary: 'Shows a queue with its options, totals and partitions.',
     responses: {
-      200: {
-        description: 'One point for the whole range.',
-        schema: StatusAnalytics,
-        example: {
+      200: returns(schemas.QueueStatus, {
+        queue: {
+          id: QUEUE_ID,
+          name: 'orders',
+          namespace: 'orders',
+          task: '',
+          priority: 0,
+          createdAt: MICROSECONDS,
+          config: QUEUE_OPTIONS,
+        },
+        partitions: [],
+        partitionCount: 2,
+        totals: { messages: COUNTS },
+      }),
+      404: NO_QUEUE,
+    },
+    query: parameter.page(10_000, 10_000),
+    async handle({ edge, params: { queue: name }, query }) {
+      const detail = await readState(edge, (view) => readQueueDetail(view, name, query));
+      if (detail === undefined) return queueNotFound();
+      const { id, options, createdUs, partitions, partitionCount } = detail;
+      const { namespace, task, priority } = options;
+      const { calendar } = edge.broker;
+      const [createdAt, config] = [calendar.formatUs(createdUs), showQueueOptions(options)];
+      return {
+        queue: { id: formatUuid(id), name, namespace, task, priority, createdAt, config },
+        partitions: rows(partitions, (row) => partitionRow(row, calendar)),
+        partitionCount,
+        totals: { messages: detail.totals },
+      };
+    },
+  }),
+  route({
+    role: 'read-only',
+    on: 'GET /api/v1/status/analytics',
+    id: 'showStatusAnalytics',
+    scope: 'tenant',
+    summary: 'Counts the messages pushed in a range.',
+    query: { ...RANGE_QUERY, ...SELECTION_QUERY },
+    responses: {
+      200: returns(
+        schemas.StatusAnalytics,
+        {
           dataPoints: [{ timestamp: MILLISECONDS, messages: 12 }],
           interval: 'hour',
           ...RANGE_EXAMPLE.timeRange,
           nodesMissing: [],
         },
-      },
-      400: BAD_QUERY,
+        'One point for the whole range.',
+      ),
     },
-    handler: (edge) => (exchange) => showAnalytics(edge, exchange),
-  },
-];
-
-export const STATUS_API: Feature = { routes: [...OF_NODES, ...OF_QUEUES], schemas: SCHEMAS };
+    handle: showAnalytics,
+  }),
+]);

@@ -2,14 +2,13 @@
 
 import { z } from 'zod';
 import { Amount, EVENT_LOOP, LAG, NodesMissing, RANGE, WorkerRow } from '../analytics/schemas.ts';
+import { CatchUp } from '../cluster/schemas.ts';
 import { QueueOptions } from '../configure/schemas.ts';
 import { Count, Microseconds, Milliseconds, PendingIsLowerBound, Uuid } from '../fields.ts';
-import { QueueDetail } from '../queues/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
-import { CatchUp } from '../cluster/schemas.ts';
 import { LinkStatus } from '../link/schemas.ts';
+import { QueueDetail } from '../queues/schemas.ts';
 
-const MemberFacts = z
+export const MemberFacts = z
   .object({
     nodeId: Count,
     local: z.boolean().describe('Whether it is the node that responded.'),
@@ -231,17 +230,3 @@ export const SharedState = z.object({
   durableIndex: Count,
   queues: Count,
 });
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {},
-  responses: {
-    MemberFacts,
-    MemberFactsList,
-    StatusSummary,
-    QueueStatus,
-    StatusAnalytics,
-    ProcessStatus,
-    BufferStatus,
-    SharedState,
-  },
-};

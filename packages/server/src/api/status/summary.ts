@@ -3,24 +3,21 @@
 import { formatUuid } from '@queen-ts/base';
 import { COUNT, readDeadLetterSample, readQueues } from '@queen-ts/engine';
 import type { EngineView, QueueView, Read, SampledDeadLetter } from '@queen-ts/engine';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
-import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
+import type { z } from 'zod';
+import { rows } from '../../http/response/paced-json.ts';
 import type { MergedBucket } from '../../monitoring/history/merge.ts';
 import { ALL } from '../../monitoring/history/queue-history.ts';
 import { SAMPLE_SIZE, tally } from '../analytics/dlq-signatures.ts';
 import {
   gatherHistory,
   instant,
-  readSelection,
-  readTimeRange,
   rounded,
   secondsOf,
+  selectionOf,
   showRange,
+  timeRangeOf,
 } from '../analytics/history-query.ts';
-import type { QueueSelection, TimeRange } from '../analytics/history-query.ts';
+import type { HistoryCall, QueueSelection, TimeRange } from '../analytics/history-query.ts';
 import {
   averageOf,
   gatherWorkers,
@@ -31,6 +28,9 @@ import {
 } from '../analytics/processes.ts';
 import type { Worker } from '../analytics/processes.ts';
 import { showLag } from '../analytics/queue-series.ts';
+import type { Shown } from '../contract/index.ts';
+import { readState } from '../control.ts';
+import type { StatusAnalytics, StatusSummary } from './schemas.ts';
 
 const TOP_ERRORS_MAX = 5;
 
@@ -42,10 +42,8 @@ interface Present {
 }
 
 /** Shows the summary. Figures of processes concern all tenants, so only an unrestricted caller gets them. */
-export async function showStatus(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const selection = readSelection(edge, query);
-  const range = readTimeRange(edge, query);
+export async function showStatus(call: HistoryCall): Promise<Shown<typeof StatusSummary>> {
+  const [{ edge }, selection, range] = [call, selectionOf(call), timeRangeOf(call)];
   const [{ buckets, nodesMissing }, processes, present] = await Promise.all([
     gatherHistory(edge, range, { ...selection, isByQueue: false }),
     edge.access === undefined ? gatherWorkers(edge, range) : undefined,
@@ -53,11 +51,11 @@ export async function showStatus(edge: Edge, exchange: Exchange): Promise<Respon
   ]);
   const workers = processes?.workers ?? [];
   const count = (column: number): number => countIn(buckets, column);
-  const members = {
+  return {
     ...showRange(range),
     pointCount: buckets.length,
     throughput: buckets.toReversed().map((bucket) => throughputPoint(bucket, range, workers)),
-    queues: new Pieces(arrayPieces(present.queues.filter(holdsMessages), queueRow)),
+    queues: rows(present.queues.filter(holdsMessages), queueRow),
     ...showTotals(present, count),
     workers: workers.map(showWorker),
     errors: {
@@ -69,22 +67,19 @@ export async function showStatus(edge: Edge, exchange: Exchange): Promise<Respon
     engine: 'raft',
     ...(nodesMissing.length === 0 ? {} : { nodesMissing }),
   };
-  return pacedJson(edge.clock, objectPieces(Object.entries(members)));
 }
 
 /** Shows the messages pushed in the range, as one point. */
-export async function showAnalytics(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const selection = readSelection(edge, query);
-  const range = readTimeRange(edge, query);
+export async function showAnalytics(call: HistoryCall): Promise<Shown<typeof StatusAnalytics>> {
+  const [{ edge }, selection, range] = [call, selectionOf(call), timeRangeOf(call)];
   const history = await gatherHistory(edge, range, { ...selection, isByQueue: false });
   const { timeRange } = showRange(range);
-  return json({
+  return {
     dataPoints: [{ timestamp: timeRange.to, messages: countIn(history.buckets, COUNT.PUSHED) }],
     interval: 'hour',
     ...timeRange,
     nodesMissing: history.nodesMissing,
-  });
+  };
 }
 
 function* readPresent(view: EngineView, selection: QueueSelection): Read<Present> {
@@ -102,12 +97,19 @@ function* readPresent(view: EngineView, selection: QueueSelection): Read<Present
   return { queues, leaseCount, letters };
 }
 
-function showTotals(present: Present, count: (column: number) => number): object {
+function showTotals(
+  present: Present,
+  count: (column: number) => number,
+): Pick<Shown<typeof StatusSummary>, 'messages' | 'leases' | 'deadLetterQueue'> {
   const { queues, leaseCount, letters } = present;
   const total = (name: Exclude<keyof QueueView['messages'], 'pendingIsLowerBound'>): number =>
     sum(queues, ({ messages }) => messages[name]);
-  const [push, pop, ack] = [COUNT.PUSH_REQUESTS, COUNT.POP_REQUESTS, COUNT.ACK_REQUESTS].map(count);
-  const ratio = (messages: number, requests = 0): number =>
+  const [push, pop, ack] = [
+    count(COUNT.PUSH_REQUESTS),
+    count(COUNT.POP_REQUESTS),
+    count(COUNT.ACK_REQUESTS),
+  ];
+  const ratio = (messages: number, requests: number): number =>
     rounded(messages / Math.max(1, requests));
   const errors = tally(letters, ({ error }) => error).slice(0, TOP_ERRORS_MAX);
   return {
@@ -145,7 +147,7 @@ function throughputPoint(
   bucket: MergedBucket,
   range: TimeRange,
   workers: readonly Worker[],
-): object {
+): z.infer<typeof StatusSummary>['throughput'][number] {
   const count = (column: number): number => countIn([bucket], column);
   const rate = (column: number): number =>
     rounded(count(column) / secondsOf(bucket.startMs, range));
@@ -183,7 +185,13 @@ function holdsMessages({ messages }: QueueView): boolean {
   return messages.total > 0;
 }
 
-function queueRow({ id, name, options, partitions, messages }: QueueView): object {
+function queueRow({
+  id,
+  name,
+  options,
+  partitions,
+  messages,
+}: QueueView): z.infer<typeof StatusSummary>['queues'][number] {
   const { namespace, task } = options;
   return {
     id: formatUuid(id),

@@ -3,8 +3,7 @@
 import { PUSH_ITEMS_MAX, STREAM_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Microseconds, PartitionId, SentHeaders, Uuid } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
-import { LinkSource } from '../transaction/schemas.ts';
+import { LinkedMessage } from '../transaction/schemas.ts';
 
 const Text = z.string().nullish();
 const Success = z.literal(true);
@@ -165,7 +164,7 @@ export const StreamCycleBody = z.object({
         transactionId: Text,
         messageId: Text.describe('Serves as the transaction id of an item that has none.'),
         headers: SentHeaders,
-        link: LinkSource.nullish().describe(
+        link: LinkedMessage.nullish().describe(
           "Stores that message under its own ids, in place of the payload. The default partition is the cycle's.",
         ),
       }),
@@ -214,26 +213,3 @@ export const StreamCycleResult = z.union([
   }),
   StreamCycleFailed,
 ]);
-
-export const SCHEMAS: NamedSchemas = {
-  requests: {
-    StreamQueryBody,
-    StreamClaimBody,
-    StreamStateBody,
-    StreamPartitionsBody,
-    StreamCycleBody,
-  },
-  responses: {
-    StreamRegistered,
-    StreamClaimed,
-    StreamMismatch,
-    StreamDenied,
-    StreamQueryList,
-    StreamDeleted,
-    StreamStateRows,
-    StreamNotFound,
-    StreamPartitionList,
-    StreamCycleFailed,
-    StreamCycleResult,
-  },
-};

@@ -1,27 +1,27 @@
 // Shows pending timers. Every read sees each write that was acknowledged before it, on any node.
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { readTimer, readTimerCount, readTimerQueues, readTimers } from '@queen-ts/engine';
+import { readTimer, readTimerCount, readTimers } from '@queen-ts/engine';
 import type { TimerView } from '@queen-ts/engine';
 import { badTimers, headersJson, SealBindings, shown } from '@queen-ts/protocol';
-import type { Calendar, QueryReader } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
-import { json } from '../../http/response/responses.ts';
+import type { Calendar, TimerAddress } from '@queen-ts/protocol';
+import { parameter } from '../contract/index.ts';
+import type { Call, Shown, Values } from '../contract/index.ts';
 import { queryOf, readState } from '../control.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { addressOf, checkedName, queueOf } from './request.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
+import { checkedAddress, checkedName, checkedQueue } from './request.ts';
+import type { TimerAnswer, TimerListAnswer, TimerRow } from './schemas.ts';
 import { openCursor, sealCursor } from './sealed-cursor.ts';
 
-/** Rows of a page. */
-export const TIMER_PAGE = { limitDefault: 100, limitMax: 1000 } as const;
-
 /** Shows the timer of the path with its payload. */
-export async function peekTimer(edge: Edge, exchange: Exchange): Promise<Response> {
-  const address = addressOf(exchange);
+export async function peekTimer({
+  edge,
+  params,
+}: Call<TimerAddress>): Promise<Shown<typeof TimerAnswer>> {
+  const address = checkedAddress(params);
   requireGrants(edge, [{ kind: 'timers', op: 'read', name: address.queue, key: address.timerKey }]);
   const timer = await readState(edge, (view) => readTimer(view, address), 'leader');
-  if (timer === undefined) return json({ found: false });
+  if (timer === undefined) return { found: false };
   const { queue, partition, txn, payload } = timer;
   const opened = timer.isSealed
     ? edge.encryption.opener.open(
@@ -30,20 +30,26 @@ export async function peekTimer(edge: Edge, exchange: Exchange): Promise<Respons
       )
     : payload;
   const row = rowOf(timer, edge.broker.calendar);
-  return json({ found: true, ...row, payload: Buffer.from(opened).toString('base64') });
+  return { found: true, ...row, payload: Buffer.from(opened).toString('base64') };
 }
 
 /** Lists or counts the timers of the path's queue. */
-export async function listTimers(edge: Edge, exchange: Exchange): Promise<Response> {
-  const query = queryOf(exchange);
-  const queue = queueOf(exchange);
-  const mode = query.text('mode') || 'list';
+export async function listTimers({
+  edge,
+  exchange,
+  params,
+  query,
+}: Call<
+  { queue: string },
+  Values<typeof PAGE> & { mode: string; prefix: string | undefined }
+>): Promise<Shown<typeof TimerListAnswer>> {
+  const [queue, { mode, after, limit }] = [checkedQueue(params.queue), query];
   const reason = mode === 'count' ? 'timers_count_prefix_invalid' : 'timers_prefix_invalid';
-  const prefix = checkedName(query.text('prefix') ?? '', { field: 'prefix', reason });
+  const prefix = checkedName(query.prefix ?? '', { field: 'prefix', reason });
   requireGrants(edge, [{ kind: 'timers', op: 'read', name: queue, key: { prefix } }]);
   if (mode === 'list') {
     const { hashKey } = edge.broker;
-    const { after, limit } = pageOf(query);
+
     const page = { queue, prefix, limit, after: openCursor(hashKey, after) };
     const { timers, isTruncated, skippedKey } = await readState(
       edge,
@@ -52,44 +58,32 @@ export async function listTimers(edge: Edge, exchange: Exchange): Promise<Respon
     );
     const last =
       skippedKey === undefined ? timers.at(-1)?.timerKey : sealCursor(hashKey, skippedKey);
-    const nextAfter = isTruncated ? last : null;
+    const nextAfter = isTruncated ? last! : null;
     const rows = timers.map((timer) => rowOf(timer, edge.broker.calendar));
-    return json({ rows, truncated: isTruncated, nextAfter });
+    return { rows, truncated: isTruncated, nextAfter };
   }
   if (mode !== 'count') {
     const message = `mode must be "list" or "count", not ${shown(mode)}`;
     throw badTimers('timers_read_mode_unknown', message);
   }
-  if (query.text('after') || query.text('limit')) {
+  if (after || queryOf(exchange).text('limit')) {
     const message = 'a count has no pages: leave out after and limit';
     throw badTimers('timers_count_paged', message);
   }
   const count = await readState(edge, (view) => readTimerCount(view, { queue, prefix }), 'leader');
-  return json({ count });
+  return { count };
 }
 
-/** Lists the queues that have timers. */
-export async function listTimerQueues(edge: Edge, exchange: Exchange): Promise<Response> {
-  const page = pageOf(queryOf(exchange));
-  const { queues, isTruncated } = await readState(
-    edge,
-    (it) => readTimerQueues(it, page),
-    'leader',
-  );
-  const nextAfter = isTruncated ? queues.at(-1)!.queue : null;
-  return json({ queues, truncated: isTruncated, nextAfter });
-}
+/** The parameters of a page by name. */
+export const PAGE = {
+  after: parameter.mapped(
+    parameter.text('The `nextAfter` of the previous page.'),
+    (sent) => sent ?? '',
+  ),
+  limit: parameter.limit(100, 1000),
+};
 
-/** The page that `after` and `limit` ask for. */
-export function pageOf(query: QueryReader): { readonly after: string; readonly limit: number } {
-  const limit = query.int32('limit') ?? TIMER_PAGE.limitDefault;
-  return {
-    after: query.text('after') ?? '',
-    limit: Math.min(Math.max(1, limit), TIMER_PAGE.limitMax),
-  };
-}
-
-function rowOf(timer: TimerView, calendar: Calendar): object {
+function rowOf(timer: TimerView, calendar: Calendar): Shown<typeof TimerRow> {
   const { queue, timerKey, partition, txn, headers, producerSub, attempts } = timer;
   return {
     queue,
@@ -99,7 +93,7 @@ function rowOf(timer: TimerView, calendar: Calendar): object {
     txn,
     messageId: formatUuid(timer.messageId),
     ...(headers.length > 0 && {
-      headers: JSON.parse(Buffer.from(headersJson(headers)).toString()) as object,
+      headers: JSON.parse(Buffer.from(headersJson(headers)).toString()) as Record<string, string>,
     }),
     payloadZstd: false,
     encrypted: timer.isSealed,

@@ -4,13 +4,6 @@ import { badTimers, shown, timerNameProblem } from '@queen-ts/protocol';
 import type { TimerAddress, TimerSettings } from '@queen-ts/protocol';
 import * as zlib from 'node:zlib';
 import type { HotEdge } from '../../edge.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import { pathRest, pathSegment } from '../../http/request/target.ts';
-import { pathOrQuery } from '../name-in-query.ts';
-
-/** Positions in `/api/v1/timers/:queue/:timerKey`. */
-const QUEUE_SEGMENT = 3;
-const KEY_SEGMENT = 4;
 
 /** The settings of the parser of timer operations. */
 export function timerSettings({ config }: HotEdge): TimerSettings {
@@ -18,17 +11,15 @@ export function timerSettings({ config }: HotEdge): TimerSettings {
   return { headerLimits, timerLimits, unzstd };
 }
 
-/** The queue of the path. Throws `timers_bad_request`. */
-export function queueOf(exchange: Exchange): string {
-  const name = pathSegment(exchange, QUEUE_SEGMENT);
+/** Throws `timers_bad_request` unless a queue can have timers. */
+export function checkedQueue(name: string): string {
   return checkedName(name, { field: 'queue', reason: 'timers_queue_required' });
 }
 
-/** The timer of the path. Throws `timers_bad_request`. */
-export function addressOf(exchange: Exchange): TimerAddress {
-  const key = pathOrQuery(exchange, 'key', pathRest(exchange, KEY_SEGMENT));
-  const timerKey = checkedName(key, { field: 'timerKey', reason: 'timers_key_required' });
-  return { queue: queueOf(exchange), timerKey };
+/** Throws `timers_bad_request` unless a timer can have this address. */
+export function checkedAddress({ queue, timerKey }: TimerAddress): TimerAddress {
+  checkedName(timerKey, { field: 'timerKey', reason: 'timers_key_required' });
+  return { queue: checkedQueue(queue), timerKey };
 }
 
 /** Returns `name` if a timer's address may contain it. Throws `timers_bad_request`. */

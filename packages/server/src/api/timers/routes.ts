@@ -1,43 +1,13 @@
 // Routes that schedule, cancel, fire and show timers.
 
-import { bodyHandler } from '../control.ts';
-import {
-  BAD_QUERY,
-  KEY_ERRORS,
-  READ_ERRORS,
-  STORE_ERRORS,
-  textFilter,
-  WRITE_ERRORS,
-} from '../../http/operation.ts';
-import type { QueryParameter } from '../../http/operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
-import { listTimerQueues, listTimers, peekTimer, TIMER_PAGE } from './reads.ts';
-import {
-  FiredTimer,
-  FireTimerBody,
-  SCHEMAS,
-  TimerAnswer,
-  TimerListAnswer,
-  TimerQueuesAnswer,
-  TimerResult,
-  TimersAnswer,
-  TimersBody,
-} from './schemas.ts';
-import { cancelTimer, fireTimer, timersHandler } from './writes.ts';
-import { nameParameter } from '../name-in-query.ts';
-
-const PATH = '/api/v1/timers';
-const TIMERS = { scope: 'tenant', section: 'Timers' } as const;
-
-/** The parameters of a page by name. */
-export const PAGE: readonly QueryParameter[] = [
-  textFilter('after', 'The `nextAfter` of the previous page.'),
-  {
-    name: 'limit',
-    description: `Page size, clamped to the range 1 to ${TIMER_PAGE.limitMax}.`,
-    schema: { type: 'integer', default: TIMER_PAGE.limitDefault },
-  },
-];
+import { readTimerQueues } from '@queen-ts/engine';
+import { KEY_ERRORS, STORE_ERRORS } from '../../http/operation.ts';
+import { feature, parameter, returns, route, takes, takesBytes } from '../contract/index.ts';
+import { readState, submitCommand } from '../control.ts';
+import { listTimers, PAGE, peekTimer } from './reads.ts';
+import { checkedAddress } from './request.ts';
+import * as schemas from './schemas.ts';
+import { cancelTimer, writeTimers } from './writes.ts';
 
 const ADDRESS = { queue: 'orders', timerKey: 'remind-9137' };
 const PAYLOAD = 'eyJvcmRlcklkIjo5MTM3fQ==';
@@ -61,38 +31,31 @@ const ROW = {
 };
 const LAST_PAGE = { truncated: false, nextAfter: null };
 
-const ROUTES: readonly RouteRecord[] = [
-  {
-    ...TIMERS,
-    method: 'POST',
-    path: PATH,
+export const TIMERS_API = feature({ section: 'Timers', scope: 'tenant', schemas }, [
+  route({
+    on: 'POST /api/v1/timers',
+    id: 'writeTimers',
     role: 'write-only',
     input: { createsNames: true, unsupported: ['expectedOffset'], reviewsBodyOnDemand: true },
-    id: 'writeTimers',
     openTo: 'clients',
     summary: 'Schedules, reschedules and cancels timers, all of them or none.',
     description:
       'A timer appends one message to its queue when its delay is over, unless it is cancelled first. ' +
       'A request with a `cancel` needs the role `read-write`.',
-    takesIdempotencyKey: true,
-    body: {
-      schema: TimersBody,
-      isRequired: true,
-      examples: {
-        schedule: {
-          operations: [
-            { op: 'schedule', ...ADDRESS, delayMs: 900_000, txn: MESSAGE.txn, payload: PAYLOAD },
-          ],
-        },
-        cancel: { operations: [{ op: 'cancel', ...ADDRESS }] },
+    body: takesBytes(schemas.TimersBody, {
+      schedule: {
+        operations: [
+          { op: 'schedule', ...ADDRESS, delayMs: 900_000, txn: MESSAGE.txn, payload: PAYLOAD },
+        ],
       },
-    },
+      cancel: { operations: [{ op: 'cancel', ...ADDRESS }] },
+    }),
     responses: {
-      200: {
-        description: 'One result per operation.',
-        schema: TimersAnswer,
-        example: { results: [{ ok: true, status: 'scheduled', ...ADDRESS, ...MESSAGE }] },
-      },
+      200: returns(
+        schemas.TimersAnswer,
+        { results: [{ ok: true, status: 'scheduled', ...ADDRESS, ...MESSAGE }] },
+        'One result per operation.',
+      ),
     },
     errors: [
       ...STORE_ERRORS,
@@ -104,121 +67,126 @@ const ROUTES: readonly RouteRecord[] = [
       'maintenance',
       'state_full',
     ],
-    handler: timersHandler,
-  },
-  {
-    ...TIMERS,
-    method: 'GET',
-    path: PATH,
-    role: 'read-only',
+    bodyBudget: 'pushBudget',
+    handle: writeTimers,
+  }),
+  route({
+    on: 'GET /api/v1/timers',
     id: 'listTimerQueues',
+    role: 'read-only',
     summary: 'Lists by name the queues that have pending timers.',
     query: PAGE,
     responses: {
-      200: {
-        description: 'A page. A queue need not exist before its first timer fires.',
-        schema: TimerQueuesAnswer,
-        example: { queues: [{ queue: 'orders', count: 1 }], ...LAST_PAGE },
-      },
-      400: BAD_QUERY,
+      200: returns(
+        schemas.TimerQueuesAnswer,
+        { queues: [{ queue: 'orders', count: 1 }], ...LAST_PAGE },
+        'A page. A queue need not exist before its first timer fires.',
+      ),
     },
-    errors: READ_ERRORS,
-    handler: (edge) => (exchange) => listTimerQueues(edge, exchange),
-  },
-  {
-    ...TIMERS,
-    method: 'GET',
-    path: `${PATH}/:queue`,
-    role: 'read-only',
+    async handle({ edge, query }) {
+      const { queues, isTruncated } = await readState(
+        edge,
+        (view) => readTimerQueues(view, query),
+        'leader',
+      );
+      return {
+        queues,
+        truncated: isTruncated,
+        nextAfter: isTruncated ? queues.at(-1)!.queue : null,
+      };
+    },
+  }),
+  route({
+    on: 'GET /api/v1/timers/:queue',
     id: 'listTimers',
+    role: 'read-only',
     openTo: 'clients',
     summary: 'Lists the pending timers of a queue by key, or counts them.',
-    query: [
-      {
-        name: 'mode',
-        description: '`count` takes neither `after` nor `limit`.',
-        schema: { type: 'string', enum: ['list', 'count'], default: 'list' },
-      },
-      textFilter('prefix', 'Only timers whose key starts with it.'),
+    query: {
+      mode: parameter.withDefault(
+        'list',
+        parameter.filter('`list` or `count`. A count takes neither `after` nor `limit`.'),
+      ),
+      prefix: parameter.text('Only timers whose key starts with it.'),
       ...PAGE,
-    ],
-    responses: {
-      200: {
-        description: 'A page without payloads, or the count.',
-        schema: TimerListAnswer,
-        example: { rows: [ROW], ...LAST_PAGE },
-      },
-      400: BAD_QUERY,
     },
-    errors: [...READ_ERRORS, 'timers_bad_request'],
-    handler: (edge) => (exchange) => listTimers(edge, exchange),
-  },
-  {
-    ...TIMERS,
-    method: 'GET',
-    path: `${PATH}/:queue/:timerKey`,
+    responses: {
+      200: returns(
+        schemas.TimerListAnswer,
+        { rows: [ROW], ...LAST_PAGE },
+        'A page without payloads, or the count.',
+      ),
+    },
+    errors: ['timers_bad_request'],
+    handle: listTimers,
+  }),
+  route({
+    on: 'GET /api/v1/timers/:queue/:timerKey',
+    id: 'peekTimer',
     hasRestParameter: true,
     role: 'read-only',
-    id: 'peekTimer',
     openTo: 'clients',
     summary: 'Shows a pending timer with its payload.',
-    query: [nameParameter('key')],
+    alsoInQuery: 'key',
     responses: {
-      200: {
-        description: 'The timer, or `found: false`.',
-        schema: TimerAnswer,
-        example: { found: true, ...ROW, payload: PAYLOAD },
-      },
+      200: returns(
+        schemas.TimerAnswer,
+        { found: true, ...ROW, payload: PAYLOAD },
+        'The timer, or `found: false`.',
+      ),
     },
-    errors: [...READ_ERRORS, ...KEY_ERRORS, 'timers_bad_request'],
-    handler: (edge) => (exchange) => peekTimer(edge, exchange),
-  },
-  {
-    ...TIMERS,
-    method: 'DELETE',
-    path: `${PATH}/:queue/:timerKey`,
+    errors: [...KEY_ERRORS, 'timers_bad_request'],
+    handle: peekTimer,
+  }),
+  route({
+    on: 'DELETE /api/v1/timers/:queue/:timerKey',
+    id: 'cancelTimer',
     hasRestParameter: true,
     role: 'read-write',
-    id: 'cancelTimer',
     openTo: 'clients',
     summary: 'Cancels a timer.',
     description: 'No quota, switch, memory budget or full disk refuses it.',
-    takesIdempotencyKey: true,
-    query: [
-      nameParameter('key'),
-      textFilter('txn', 'Echoed when there is no such timer. It is no condition.'),
-    ],
+    alsoInQuery: 'key',
+    query: { txn: parameter.text('Echoed when there is no such timer. It is no condition.') },
     responses: {
-      200: {
-        description: '`cancelled` means that the timer never fires.',
-        schema: TimerResult,
-        example: { ok: true, status: 'cancelled', ...ADDRESS, txn: MESSAGE.txn },
-      },
+      200: returns(
+        schemas.TimerResult,
+        { ok: true, status: 'cancelled', ...ADDRESS, txn: MESSAGE.txn },
+        '`cancelled` means that the timer never fires.',
+      ),
     },
-    errors: [...WRITE_ERRORS, 'timers_bad_request'],
-    handler: (edge) => (exchange) => cancelTimer(edge, exchange),
-  },
-  {
-    ...TIMERS,
-    method: 'POST',
-    path: `${PATH}/fire`,
-    mountPath: `${PATH}/:queue`,
-    role: 'read-write',
+    errors: ['timers_bad_request'],
+    handle: cancelTimer,
+  }),
+  route({
+    on: 'POST /api/v1/timers/fire',
     id: 'fireTimer',
+    mountPath: '/api/v1/timers/:queue',
+    role: 'read-write',
     summary: 'Fires a pending timer now.',
     description: 'Appends its message and removes the timer atomically, so it never fires twice.',
-    takesIdempotencyKey: true,
-    body: { schema: FireTimerBody, isRequired: true, examples: { 'one timer': ADDRESS } },
     responses: {
-      200: {
-        description: '`fired` means that the message is in its queue.',
-        schema: FiredTimer,
-        example: { ok: true, status: 'fired', ...ADDRESS, txn: MESSAGE.txn },
-      },
+      200: returns(
+        schemas.FiredTimer,
+        { ok: true, status: 'fired', ...ADDRESS, txn: MESSAGE.txn },
+        '`fired` means that the message is in its queue.',
+      ),
     },
     errors: [...STORE_ERRORS, 'timers_bad_request', 'timers_disabled', 'maintenance'],
-    handler: (edge) => bodyHandler(edge, (exchange, body) => fireTimer(edge, exchange, body)),
-  },
-];
-
-export const TIMERS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+    body: takes(schemas.FireTimerBody, { 'one timer': ADDRESS }),
+    async handle({ edge, write, body }) {
+      const address = checkedAddress(body);
+      const { txn = null, duplicate } = await submitCommand(edge, write, {
+        kind: 'fireTimer',
+        ...address,
+      });
+      return {
+        ok: txn !== null,
+        status: txn === null ? 'absent' : 'fired',
+        ...address,
+        txn,
+        duplicate,
+      };
+    },
+  }),
+]);

@@ -1,8 +1,7 @@
 // Bodies of the timer routes. The protocol package reads the requests; these schemas describe them.
 
 import { z } from 'zod';
-import { Count, Headers, Microseconds, SentHeaders, Uuid, SentPriority } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
+import { Count, Headers, Microseconds, SentHeaders, SentPriority, Uuid } from '../fields.ts';
 
 const address = {
   queue: z.string().min(1).describe('Created with defaults when the timer fires.'),
@@ -78,7 +77,7 @@ export const FiredTimer = z
   })
   .describe('The result of firing a timer early.');
 
-const TimerRow = z
+export const TimerRow = z
   .object({
     queue: z.string(),
     timerKey: z.string(),
@@ -125,16 +124,3 @@ export const TimerQueuesAnswer = z
     ...page,
   })
   .describe('A page of the queues that have pending timers.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { TimersBody, TimerOperation, FireTimerBody },
-  responses: {
-    TimersAnswer,
-    TimerResult,
-    FiredTimer,
-    TimerAnswer,
-    TimerRow,
-    TimerListAnswer,
-    TimerQueuesAnswer,
-  },
-};

@@ -1,4 +1,4 @@
-// Schedules, cancels and fires timers.
+// Schedules and cancels timers.
 
 import { assert } from '@queen-ts/base';
 import {
@@ -11,53 +11,54 @@ import {
   renderTimerResults,
   ZERO_ID,
 } from '@queen-ts/protocol';
-import type { OutcomeFor, TimersCommand, TimersContext } from '@queen-ts/protocol';
+import type { OutcomeFor, TimerAddress, TimersCommand, TimersContext } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { json, jsonBytes } from '../../http/response/responses.ts';
-import { queryOf, submitCommand } from '../control.ts';
-import { errorResponse } from '../../http/response/error-response.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { reportFindings } from '../../http/input/warn.ts';
-import { readJsonBody } from '../../http/body/json-body.ts';
-import { requestOptions } from '../request-options.ts';
-import type { Write } from '../request-options.ts';
-import { withBody } from '../../http/body/with-body.ts';
+import { errorResponse } from '../../http/response/error-response.ts';
+import { jsonBytes } from '../../http/response/responses.ts';
 import { requireRole } from '../../security/auth/operation-role.ts';
 import { withProducer } from '../../security/auth/producer.ts';
-import type { Handler } from '../route.ts';
-import { addressOf, checkedName, timerSettings } from './request.ts';
-import { FireTimerBody } from './schemas.ts';
+import type { Call } from '../contract/index.ts';
+import { requestOptions } from '../request-options.ts';
+import type { Write } from '../request-options.ts';
+import { checkedAddress, timerSettings } from './request.ts';
 
 const CANCEL_HINT = 'nothing was changed; cancels sent without schedules are not refused';
 
-/** Creates the handler of `POST /timers`. Its body holds messages, so it counts against the push budget. */
-export function timersHandler(edge: Edge): Handler {
+/** Applies a list of operations. */
+export async function writeTimers({
+  edge,
+  exchange,
+  write,
+  body,
+}: Call<unknown, unknown, Uint8Array>): Promise<Response | { results: [] }> {
   const context: TimersContext = {
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,
     tenant: DEFAULT_TENANT,
     ...timerSettings(edge),
   };
-  const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
-  const handle = async (exchange: Exchange, body: Uint8Array): Promise<Response> => {
-    const command = parseAndReview(exchange, body, withProducer(context, exchange));
-    if (command.operations.some(({ op }) => op === 'cancel')) {
-      requireRole(exchange, 'read-write', 'cancelling a timer');
-    }
-    if (command.operations.length === 0) return json({ results: [] });
-    return submit(edge, { exchange, body, command }, (outcome) =>
-      renderTimerResults(command, outcome, edge.broker.calendar),
-    );
-  };
-  return (exchange) => withBody(exchange, admission, handle);
+  const command = parseAndReview(exchange, body, withProducer(context, exchange));
+  if (command.operations.some(({ op }) => op === 'cancel'))
+    requireRole(exchange, 'read-write', 'cancelling a timer');
+  if (command.operations.length === 0) return { results: [] };
+  return submit(edge, { ...write, command }, (outcome) =>
+    renderTimerResults(command, outcome, edge.broker.calendar),
+  );
 }
 
 /** Cancels the timer of the path. */
-export async function cancelTimer(edge: Edge, exchange: Exchange): Promise<Response> {
+export async function cancelTimer({
+  edge,
+  exchange,
+  params,
+  query,
+}: Call<TimerAddress, { txn: string | undefined }>): Promise<Response> {
   const operation = {
     op: 'cancel',
-    ...addressOf(exchange),
-    txn: queryOf(exchange).text('txn'),
+    ...checkedAddress(params),
+    txn: query.txn,
   } as const;
   const command: TimersCommand = {
     kind: 'timers',
@@ -68,21 +69,6 @@ export async function cancelTimer(edge: Edge, exchange: Exchange): Promise<Respo
   return submit(edge, { exchange, command }, (outcome) =>
     renderTimerResult(command, outcome, 0, edge.broker.calendar),
   );
-}
-
-/** Fires the timer of the body now. */
-export async function fireTimer(
-  edge: Edge,
-  exchange: Exchange,
-  body: Uint8Array,
-): Promise<Response> {
-  const sent = readJsonBody(FireTimerBody, body);
-  const queue = checkedName(sent.queue, { field: 'queue', reason: 'timers_queue_required' });
-  const timerKey = checkedName(sent.timerKey, { field: 'timerKey', reason: 'timers_key_required' });
-  const command = { kind: 'fireTimer', queue, timerKey } as const;
-  const { txn = null, duplicate } = await submitCommand(edge, { exchange, body }, command);
-  const ok = txn !== null;
-  return json({ ok, status: ok ? 'fired' : 'absent', queue, timerKey, txn, duplicate });
 }
 
 /** A body that does not parse is reviewed too: a misspelled field may be the cause. */

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { Count, Microseconds, PartitionId } from '../fields.ts';
-import type { NamedSchemas } from '../route.ts';
 
 const Text = z.string().nullish();
 const Names = z.union([z.array(z.string()), z.string()]).nullish();
@@ -59,7 +58,7 @@ export const TraceNameList = z
 
 const Optional = z.string().nullable();
 
-const TraceEvent = z
+export const TraceEvent = z
   .object({
     traceId: z.string(),
     partitionId: PartitionId.nullable(),
@@ -95,8 +94,3 @@ export const TraceList = z
     pagination: Pagination,
   })
   .describe('A page of events, newest first.');
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { TraceBody },
-  responses: { TraceRecorded, TraceNotRecorded, TraceNameList, TraceEvent, TraceList },
-};

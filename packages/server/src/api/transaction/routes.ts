@@ -1,19 +1,15 @@
 // The transaction route.
 
 import { BINARY_PUSH_TYPE } from '@queen-ts/protocol';
-import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../../http/operation.ts';
+import { feature, rawRoute, returns } from '../contract/index.ts';
+import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
 import { PoppedMessage } from '../pop/schemas.ts';
-import type { HotFeature, HotRouteRecord } from '../route.ts';
-import { RolledBack, TransactionAnswer, TransactionBody, SCHEMAS } from './schemas.ts';
+import * as schemas from './schemas.ts';
 import { transactionHandler } from './transaction.ts';
 
-const TRANSACTION: HotRouteRecord = {
-  method: 'POST',
-  path: '/api/v1/transaction',
+const TRANSACTION = {
   role: 'read-write',
-  scope: 'tenant',
-  id: 'transaction',
   openTo: 'clients',
   input: {
     createsNames: true,
@@ -21,16 +17,13 @@ const TRANSACTION: HotRouteRecord = {
     unsupported: ['headers', 'expectedOffset'],
     reviewsBodyOnDemand: true,
   },
-  section: 'Transaction',
-  summary: 'Acknowledges and pushes messages and changes state atomically.',
   description:
     'The transaction is one log entry. An ack with a lease is valid only while that lease is ' +
     'active and covers the message; otherwise the whole transaction is rolled back. So it is ' +
     'when a `required` operation of `kv` loses its condition, or an `expectedOffset` is not met.',
-  takesIdempotencyKey: true,
   acceptsLate: true,
   body: {
-    schema: TransactionBody,
+    schema: schemas.TransactionBody,
     isRequired: true,
     binary: {
       contentType: BINARY_PUSH_TYPE,
@@ -51,10 +44,9 @@ const TRANSACTION: HotRouteRecord = {
     },
   },
   responses: {
-    200: {
-      description: 'Committed, or rolled back with a `reason` and no changes.',
-      schema: TransactionAnswer,
-      example: {
+    200: returns(
+      schemas.TransactionAnswer,
+      {
         transactionId: MESSAGE_ID,
         success: true,
         results: [
@@ -76,21 +68,22 @@ const TRANSACTION: HotRouteRecord = {
           },
         ],
       },
-    },
-    400: {
-      description: 'The request is invalid. Nothing was changed.',
-      schema: RolledBack,
-      example: {
+      'Committed, or rolled back with a `reason` and no changes.',
+    ),
+    400: returns(
+      schemas.RolledBack,
+      {
         transactionId: MESSAGE_ID,
         success: false,
         reason: 'bad_request',
         error: 'operations[0].type is missing: "push" or "ack"',
         results: [],
       },
-    },
+      'The request is invalid. Nothing was changed.',
+    ),
     413: {
       description: 'A KV key or value is too large. Nothing was changed.',
-      schema: RolledBack,
+      schema: schemas.RolledBack,
     },
   },
   errors: [
@@ -105,19 +98,23 @@ const TRANSACTION: HotRouteRecord = {
     'encryption_key_missing',
     'state_full',
   ],
-  handler: transactionHandler,
-};
+} as const;
 
-const TRANSACTION_CONDITIONAL: HotRouteRecord = {
-  ...TRANSACTION,
-  path: '/api/v1/transaction/conditional',
-  id: 'transactionConditional',
-  summary: 'The same as a transaction, for callers that depend on `expectedOffset`.',
-  description:
-    'A broker up to 0.3.0 ignores `expectedOffset`, and commits. It does not have this path, so it responds with 404 instead.',
-};
-
-export const TRANSACTION_API: HotFeature = {
-  routes: [TRANSACTION, TRANSACTION_CONDITIONAL],
-  schemas: SCHEMAS,
-};
+export const TRANSACTION_API = feature({ section: 'Transaction', scope: 'tenant', schemas }, [
+  rawRoute({
+    ...TRANSACTION,
+    on: 'POST /api/v1/transaction',
+    id: 'transaction',
+    summary: 'Acknowledges and pushes messages and changes state atomically.',
+    handler: transactionHandler,
+  }),
+  rawRoute({
+    ...TRANSACTION,
+    on: 'POST /api/v1/transaction/conditional',
+    id: 'transactionConditional',
+    summary: 'The same as a transaction, for callers that depend on `expectedOffset`.',
+    description:
+      'A broker up to 0.3.0 ignores `expectedOffset`, and commits. It does not have this path, so it responds with 404 instead.',
+    handler: transactionHandler,
+  }),
+]);

@@ -7,7 +7,6 @@ import { Count, Offset, SentHeaders, Uuid } from '../fields.ts';
 import { JobSubmission, SubmittedJob } from '../jobs/schemas.ts';
 import { KV_PRECONDITION, KvOperation, KvResult } from '../kv/schemas.ts';
 import { PushItem } from '../push/schemas.ts';
-import type { NamedSchemas } from '../route.ts';
 import { TimerOperation, TimerResult } from '../timers/schemas.ts';
 
 /** An item of a transaction; here a trace id is kept. */
@@ -16,13 +15,13 @@ const TransactionItem = PushItem.extend({
 });
 
 /** Pushes, in a list or one inline. */
-const PushOperation = z.union([
+export const PushOperation = z.union([
   z.object({ type: z.literal('push'), items: z.array(TransactionItem) }),
   TransactionItem.extend({ type: z.literal('push') }),
 ]);
 
 /** The stored message that a link copies. */
-export const LinkSource = z.object({
+export const LinkedMessage = z.object({
   partitionId: z.string().nullish().describe('Or `queue` and `partition`.'),
   queue: z.string().nullish(),
   partition: z.string().nullish(),
@@ -35,16 +34,16 @@ export const LinkSource = z.object({
 });
 
 /** Puts a stored message into another queue under the same ids. */
-const LinkOperation = z.object({
+export const LinkOperation = z.object({
   type: z.literal('link'),
   queue: z.string(),
   partition: z.string().nullish(),
   headers: SentHeaders,
-  from: LinkSource,
+  from: LinkedMessage,
 });
 
 /** One acknowledgement; the group is its own. */
-const AckOperation = AckItem.extend({
+export const AckOperation = AckItem.extend({
   type: z.literal('ack'),
   consumerGroup: z.string().nullish(),
 });
@@ -86,7 +85,7 @@ export const TransactionBody = z.object({
 });
 
 /** What became of one part. */
-const TransactionResult = z.union([
+export const TransactionResult = z.union([
   z.object({
     index: z.int().min(0),
     type: z.enum(['push', 'link']),
@@ -114,7 +113,7 @@ const TransactionResult = z.union([
 ]);
 
 /** Everything was done. */
-const Committed = z.object({
+export const Committed = z.object({
   transactionId: Uuid.describe('Id of this request. It is not an idempotency key.'),
   success: z.literal(true),
   results: z
@@ -149,8 +148,3 @@ export const RolledBack = z.object({
 
 /** The response of 200. */
 export const TransactionAnswer = z.union([Committed, RolledBack]);
-
-export const SCHEMAS: NamedSchemas = {
-  requests: { TransactionBody, PushOperation, AckOperation, LinkOperation },
-  responses: { TransactionAnswer, TransactionResult, Committed, RolledBack },
-};

@@ -9,12 +9,13 @@ import type { Exchange } from '../../http/exchange.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import { STREAM_HEADERS } from '../../http/watch/event-source.ts';
 import { webStreamOf } from '../../system/web-stream.ts';
+import { parameter } from '../contract/index.ts';
 
 export const TOKEN_PARAMETER = {
-  name: 'access_token',
-  description: 'A client token, for an `EventSource`, which cannot send `Authorization`.',
-  schema: { type: 'string' },
-} as const;
+  access_token: parameter.text(
+    'A client token, for an `EventSource`, which cannot send `Authorization`.',
+  ),
+};
 
 /** Begins a 200, and gives `write` its body, which is destroyed when the client leaves. */
 export function streamResponse(

@@ -70,53 +70,13 @@ function hasRendered(value: unknown): value is object {
 
 /** Responds with a value as JSON. */
 export async function pacedJson(clock: Clock, value: unknown, status = 200): Promise<Response> {
-  const pieces =
-    Symbol.iterator in Object(value) && !Array.isArray(value)
-      ? (value as Iterable<Piece>)
-      : piecesOf(value); // OLD
   const chunks: Uint8Array[] = [];
   let stretchEndUs = clock.monotonicUs() + STRETCH_US;
-  for (const piece of pieces) {
+  for (const piece of piecesOf(value)) {
     chunks.push(typeof piece === 'string' ? Buffer.from(piece) : piece);
     if (clock.monotonicUs() < stretchEndUs) continue;
     await nextTurn();
     stretchEndUs = clock.monotonicUs() + STRETCH_US;
   }
   return jsonBytes(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks), status);
-}
-
-// OLD: everything below goes with its last caller.
-
-/** An array of values as JSON. */
-export function* arrayPieces<T>(rows: readonly T[], show: (row: T) => unknown): Generator<Piece> {
-  yield '[';
-  yield* commaSeparated(rows, (row) => [JSON.stringify(show(row))]);
-  yield ']';
-}
-
-/**
- * An object as JSON; members whose values are arrays of rows come in pieces.
- * @param members in the order of the response.
- */
-export function* objectPieces(
-  members: readonly (readonly [name: string, value: unknown])[],
-): Generator<Piece> {
-  yield '{';
-  yield* commaSeparated(members, ([name, value]) => memberPieces(name, value));
-  yield '}';
-}
-
-/** A value of {@link objectPieces} that comes in pieces. */
-export class Pieces {
-  readonly pieces: Iterable<Piece>;
-
-  constructor(pieces: Iterable<Piece>) {
-    this.pieces = pieces;
-  }
-}
-
-function* memberPieces(name: string, value: unknown): Generator<Piece> {
-  yield `${JSON.stringify(name)}:`;
-  if (value instanceof Pieces) yield* value.pieces;
-  else yield JSON.stringify(value);
 }

@@ -51,7 +51,7 @@ export function framedPop(bytes: Uint8Array): Response {
   return new Response(asBody(bytes), { status: 200, headers: FRAMED_HEADERS });
 }
 
-/** Responds with a value as JSON. For everything but the hot routes. */
+/** Responds with a value as JSON where no contract does: in a hot route, or before a route is known. */
 export function json(value: unknown, status = 200): Response {
   return jsonBytes(encoder.encode(JSON.stringify(value)), status);
 }
