@@ -15,7 +15,7 @@ const SEEDS = Array.from({ length: caseCount(20) }, (_, i) => testSeed(1) + i);
 const keyOf = ({ partition }) => partition.split('/')[0];
 
 class PoolRun {
-  readonly driver = new EngineDriver();
+  readonly driver: EngineDriver;
   readonly dice: Dice;
   readonly workers;
   /** The ids of the messages that nobody has completed. */
@@ -30,8 +30,8 @@ class PoolRun {
   limits;
   #serial = 0;
 
-  constructor(seed: number) {
-    const { driver } = this;
+  constructor(seed: number, limits) {
+    const driver = (this.driver = new EngineDriver(limits));
     const dice = (this.dice = new Dice(seed, 1));
     driver.checksRows = false;
     this.rate = dice.chance(0.5)
@@ -169,14 +169,39 @@ class PoolRun {
   }
 }
 
-test.each(SEEDS)('seed %d: limits hold, no slot leaks, and every message is delivered', (seed) => {
-  const run = new PoolRun(seed);
+/** Plays a run to its end, and calls `check` after each step. */
+function play(seed: number, limits = {}, check = (_pools): void => {}): void {
+  const run = new PoolRun(seed, limits);
+  const step = (losesWork): void => {
+    run.step(losesWork);
+    check([...run.driver.engine.state.flow.pools.values()]);
+  };
   for (let i = 0; i < 400; i += 1) {
     run.change();
-    run.step(true);
+    step(true);
   }
   for (const key of KEYS) run.pause(key, false);
-  for (let i = 0; i < 20_000 && run.open.size > 0; i += 1) run.step(false);
+  for (let i = 0; i < 20_000 && run.open.size > 0; i += 1) step(false);
   expect([...run.open]).toEqual([]);
   expect(dump(run.driver.replica)).toEqual(dump(run.driver.engine));
+}
+
+test.each(SEEDS)('seed %d: limits hold, no slot leaks, and every message is delivered', (seed) =>
+  play(seed),
+);
+
+test('the same holds while the flows have too little memory, and they stay within it', () => {
+  // A flow takes 120 bytes. A pool's fixed memory covers 8, and each group may have 2 more in any case.
+  const poolRows = { bytesMax: 240, flowsMin: 2 };
+  const flowsMax = 8 + 2 + QUEUES.length * 2;
+  let shortSteps = 0;
+  for (const seed of SEEDS.slice(0, Math.ceil(SEEDS.length / 2))) {
+    play(seed, { poolRows }, (pools) => {
+      for (const { keys, members } of pools) {
+        expect(keys.flows.allocator.liveCount, `flows, seed ${seed}`).toBeLessThanOrEqual(flowsMax);
+        if (members.some((it) => it?.unplacedCount > 0)) shortSteps += 1;
+      }
+    });
+  }
+  expect(shortSteps).toBeGreaterThan(0);
 });

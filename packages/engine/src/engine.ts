@@ -70,7 +70,7 @@ import { completed, EngineView } from './state/view.ts';
 import { BLOCK_CACHE_SIZES_DEFAULT } from './tables/block-index.ts';
 import { planRouting } from './messaging/routing/resume.ts';
 import { ROUTING_JOB } from './messaging/routing/router.ts';
-import { POOL_ROWS_SHARE, PoolMemory } from './state/pools/memory.ts';
+import { PoolMemory } from './state/pools/memory.ts';
 import { Routes } from './state/routing/routes.ts';
 
 /** The state of all queues, and the rules that change it. */
@@ -99,7 +99,7 @@ export class Engine {
     startNumbersAt(this.#state, options.limits.numberMin ?? 1);
     this.#state.handoutsMax = options.limits.handoutsMax;
     this.#state.feature(Schedules).nextCronMs = options.nextCronMs;
-    this.#state.feature(PoolMemory).rowBytesMax = options.limits.stateBytesMax * POOL_ROWS_SHARE;
+    this.#state.feature(PoolMemory).setLimits(options.limits);
     this.#site = this.#state.feature(SiteState);
     this.#routes = this.#state.feature(Routes);
     this.#routes.cipherOf = options.routeCipherOf;

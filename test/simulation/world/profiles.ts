@@ -40,7 +40,7 @@ export type ProfileName = keyof typeof PROFILES;
 
 /** The product as it ships. */
 function current(seed: number): Profile {
-  return withFewPopEntries(withRareFaults(usual(seed), seed), seed);
+  return withFewFlows(withFewPopEntries(withRareFaults(usual(seed), seed), seed), seed);
 }
 
 /** In every third seed the sharers meet their shares of `POP_MAX_ENTRIES`, unless other groups need it. */
@@ -48,6 +48,13 @@ function withFewPopEntries(profile: Profile, seed: number): Profile {
   const { features, engineLimits } = profile;
   if (!features.popMode || features.mixed || seed % 3 !== 0) return profile;
   return { ...profile, engineLimits: { ...engineLimits, handoutsMax: 8 } };
+}
+
+/** In every second seed with a pool, its flows have no memory beyond one for each group. */
+function withFewFlows(profile: Profile, seed: number): Profile {
+  if (!profile.features.pool || seed % 2 === 0) return profile;
+  const poolRows = { bytesMax: 0, flowsMin: 1 };
+  return { ...profile, engineLimits: { ...profile.engineLimits, poolRows } };
 }
 
 function usual(seed: number, always: Features = {}): Profile {

@@ -89,6 +89,8 @@ export interface EngineLimits {
   readonly scanBytesMax?: number;
   /** The size of a route's stretch of history, as a share of the usual one; 1 if absent. */
   readonly stretchShare?: number;
+  /** Tests lower what the keys and flows of pools may take, and the flows that a group has in any case. */
+  readonly poolRows?: { readonly bytesMax: number; readonly flowsMin: number };
   /** The size of one Kafka transaction; `KAFKA_TRANSACTION_LIMITS.bytesMax` if absent. */
   readonly kafkaTransactionBytesMax?: number;
   /** Whether a queue that encrypts must go on doing so (`QUEEN_ENCRYPTION_FORBID_OFF`). The leader's value applies. */

@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import { TOTAL } from '../state/pools/keys.ts';
+import { PoolMemory } from '../state/pools/memory.ts';
 import type { Member, Pool } from '../state/pools/pool.ts';
 import { FLOW, KEY, OUTSIDE } from '../state/pools/rows.ts';
 import { slotsOf } from '../state/pools/slots.ts';
@@ -9,7 +10,11 @@ import type { State } from '../state/state.ts';
 
 /** No slot has leaked, no row is left over, and no flow waits for a key that has room and no timer. */
 export function assertPools(state: State): void {
-  for (const pool of state.flow.pools.values() as Iterable<Pool>) {
+  const pools = [...state.flow.pools.values()] as Pool[];
+  const { rowBytes } = state.feature(PoolMemory);
+  const bytes = pools.reduce((sum, { keys }) => sum + keys.bytes, 0);
+  assert(rowBytes === bytes, () => `the budget counts ${rowBytes} of the pools' ${bytes} bytes`);
+  for (const pool of pools) {
     const { rows, flows, slots } = pool.keys;
     const counted = new Map<number, number>([[TOTAL, 0]]);
     for (const member of pool.members) if (member !== undefined) countSlots(state, member, counted);

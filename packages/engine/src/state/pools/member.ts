@@ -9,15 +9,13 @@ import { WORK, chargeWork } from '../work.ts';
 import { FlowOrder } from './flow-order.ts';
 import type { PoolKeys } from './keys.ts';
 import { PopRhythm } from './pop-rhythm.ts';
+import { PoolMemory } from './memory.ts';
 import { Priorities } from './priorities.ts';
 import { ORDINALS, ReadySet } from './ready-set.ts';
 import { FLOW, KEY, OUTSIDE } from './rows.ts';
 
 /** In place of a flow, it has the ready partitions for whose flow there is no memory. They get one in turn. */
 const UNPLACED = 0;
-
-/** The flows that a group may have whatever other pools have taken. */
-const FLOWS_MIN = 32;
 
 /** What a member needs of its pool. */
 export interface MemberHost {
@@ -166,7 +164,8 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   }
 
   #hasRoomForFlow(): boolean {
-    return this.order.size + this.waitingFlows < FLOWS_MIN || this.pool.keys.hasRoomForFlow;
+    const { flowsMin } = this.#state.feature(PoolMemory);
+    return this.order.size + this.waitingFlows < flowsMin || this.pool.keys.hasRoomForFlow;
   }
 
   /** Returns false if the partition is left without a flow. */

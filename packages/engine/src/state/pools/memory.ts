@@ -2,6 +2,7 @@
 
 import type { PoolDefinition } from '@queen-ts/protocol';
 import { addTo } from '../../tables/sums.ts';
+import type { EngineLimits } from '../limits.ts';
 import { StateBudget } from '../state-budget.ts';
 import type { State } from '../state.ts';
 import { roomOf } from '../tenancy/share.ts';
@@ -11,7 +12,10 @@ const POOL_BYTES = 4096;
 const MEMBER_BYTES = 2048;
 
 /** The part of the budget that the keys and flows of all pools may take. */
-export const POOL_ROWS_SHARE = 1 / 4;
+const POOL_ROWS_SHARE = 1 / 4;
+
+/** The flows that a group may have whatever other pools have taken. */
+const FLOWS_MIN = 32;
 
 /** The pool of a group that has priorities and is in none. */
 export const PRIVATE_POOL_BYTES = POOL_BYTES + MEMBER_BYTES;
@@ -26,11 +30,17 @@ export class PoolMemory {
   /** The part of that which keys and flows take, and its limit. */
   rowBytes = 0;
   rowBytesMax = Infinity;
+  flowsMin = FLOWS_MIN;
   readonly #rowBytesByTenant = new Map<string, number>();
   readonly #budget: StateBudget;
 
   constructor(state: State) {
     this.#budget = state.feature(StateBudget);
+  }
+
+  setLimits({ stateBytesMax, poolRows }: EngineLimits): void {
+    this.rowBytesMax = poolRows?.bytesMax ?? stateBytesMax * POOL_ROWS_SHARE;
+    this.flowsMin = poolRows?.flowsMin ?? FLOWS_MIN;
   }
 
   add(tenant: string, bytes: number): void {
