@@ -38,10 +38,10 @@ test('every member checks tokens and stores producerSub', async () => {
   }
 });
 
-test('a node with JWT may listen on every address, and warns about a short secret', async () => {
-  const env = { ...JWT, JWT_SECRET: 'too-short', QUEEN_BIND_ADDR: '0.0.0.0' };
+test('a node with JWT may listen on every address', async () => {
+  const env = { ...JWT, QUEEN_BIND_ADDR: '0.0.0.0' };
   const broker = await BrokerProcess.launch({ env });
   onTestFinished(() => broker.dispose());
-  await expect.poll(() => broker.log).toContain('JWT_SECRET can be guessed');
-  expect(broker.log).not.toMatch(/without effect|too-short/);
+  expect(broker.log).not.toContain('without effect');
+  expect(broker.log).not.toContain(JWT.JWT_SECRET);
 });

@@ -4,7 +4,7 @@ import { readConfig } from './config.ts';
 import { settingsWithoutEffect } from './unsupported.ts';
 
 const ON = { JWT_ENABLED: 'true' };
-const HS = { ...ON, JWT_SECRET: 'hidden-secret' };
+const HS = { ...ON, JWT_SECRET: 'hidden-secret-0123456789abcdef-012' };
 const ED = generateKeyPairSync('ed25519');
 const PUBLIC = ED.publicKey.export({ type: 'spki', format: 'pem' });
 const PRIVATE = ED.privateKey.export({ type: 'pkcs8', format: 'pem' });
@@ -21,6 +21,7 @@ test.each([
   [{ ...ON, JWT_JWKS_URL: 'http://127.0.0.1/hidden' }, 'no key for JWT_ALGORITHM'],
   [{ ...HS, JWT_ALGORITHM: 'RS256' }, 'need JWT_PUBLIC_KEY or JWT_JWKS_URL'],
   [{ ...HS, JWT_ALGORITHM: 'none' }, 'JWT_ALGORITHM="none" is not valid'],
+  [{ ...ON, JWT_SECRET: 'hidden'.padEnd(31, '-') }, 'at least 32 random bytes'],
   [{ ...ON, JWT_SECRET: PUBLIC }, 'JWT_SECRET holds a PEM key'],
   [{ ...ON, JWT_ALGORITHM: 'EdDSA', JWT_PUBLIC_KEY: PRIVATE }, 'holds a private key'],
   [{ ...ON, JWT_ALGORITHM: 'EdDSA', JWT_PUBLIC_KEY: 'hidden' }, 'JWT_PUBLIC_KEY is not valid'],

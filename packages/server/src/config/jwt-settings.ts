@@ -67,6 +67,9 @@ const ALGORITHMS = new Map<string, readonly string[]>([
 
 const RSA_BITS_MIN = 2048;
 
+/** The least that RFC 7518 allows for HS256. */
+const SECRET_BYTES_MIN = 32;
+
 /** Each of them shows that authentication was meant. */
 const KEY_VARIABLES = [
   'JWT_SECRET_FILE',
@@ -225,7 +228,13 @@ function readSecret(environment: Environment): Uint8Array | undefined {
   if (text?.includes('-----BEGIN ') === true) {
     throw new ConfigError('JWT_SECRET holds a PEM key: put a public key into JWT_PUBLIC_KEY');
   }
-  return text === undefined ? undefined : new TextEncoder().encode(text);
+  const secret = text === undefined ? undefined : new TextEncoder().encode(text);
+  if (secret !== undefined && secret.length < SECRET_BYTES_MIN) {
+    throw new ConfigError(
+      `JWT_SECRET is so short that it can be guessed from any token: use at least ${SECRET_BYTES_MIN} random bytes, such as from \`openssl rand -hex 32\`, and mint new tokens`,
+    );
+  }
+  return secret;
 }
 
 function readPublicKey(environment: Environment): KeyObject | undefined {

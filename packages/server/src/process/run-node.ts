@@ -20,9 +20,6 @@ import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
 import type { StopSignals } from './stop-signals.ts';
 
-/** The least that RFC 7518 allows for HS256. */
-const SECRET_BYTES_MIN = 32;
-
 /** How long a graceful exit waits for a slow reader of the log. */
 const FLUSH_MS_MAX = 1000;
 
@@ -88,11 +85,6 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
   const kafka = node.kafka && addressText(node.kafka);
   if (config.logJson) log.info({ ...address, tls, kafka, dataDirectory, isNew }, 'listening');
   else process.stdout.write(banner({ ...node, nodeId: config.nodeId }));
-  if ((config.jwt?.secret?.length ?? Infinity) < SECRET_BYTES_MIN) {
-    log.warn(
-      `JWT_SECRET can be guessed from a token: use at least ${SECRET_BYTES_MIN} random bytes`,
-    );
-  }
   const { used, meant } = readDataDirectory(process.env);
   if (used !== meant) {
     const message =

@@ -74,7 +74,7 @@ test(
   'data that was served with JWT is served without it only if JWT_ENABLED says so',
   async () => {
     await stop(await start());
-    await stop(await start({ JWT_ENABLED: 'true', JWT_SECRET: 'secret' }));
+    await stop(await start({ JWT_ENABLED: 'true', JWT_SECRET: JWT_ENV.JWT_SECRET }));
     await expect(start()).rejects.toThrow(/served with authentication.*JWT_ENABLED=false/);
     await expect(start({ QUEEN_ALLOW_ANONYMOUS: 'true' })).rejects.toThrow('JWT_ENABLED');
     await stop(await start({ JWT_ENABLED: 'false' }));
@@ -86,7 +86,7 @@ test(
 test(
   'data that was served with a tenant claim is served without it only if JWT_TENANT_REQUIRED says so',
   async () => {
-    const jwt = { JWT_ENABLED: 'true', JWT_SECRET: 'secret' };
+    const jwt = { JWT_ENABLED: 'true', JWT_SECRET: JWT_ENV.JWT_SECRET };
     await stop(await start({ ...jwt, JWT_TENANT_CLAIM: 'org' }));
     await expect(start(jwt)).rejects.toThrow(/JWT_TENANT_CLAIM.*JWT_TENANT_REQUIRED=false/);
     await stop(await start({ ...jwt, JWT_TENANT_REQUIRED: 'false' }));
