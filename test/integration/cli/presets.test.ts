@@ -16,8 +16,8 @@ test('export writes the word and what differs from it, and apply follows the fil
   );
   await apply('{ preset: jobs, retentionEnabled: false }');
   expect(await exported()).toBe('preset: jobs retentionEnabled: false');
-  await apply('{ retryLimit: 160 }');
-  expect(await exported()).toBe('retryLimit: 160');
+  await apply('{ retryLimit: 160, backoffMs: null, maxExpiries: null }');
+  expect(await exported()).toBe('retryLimit: 160 backoffMs: null maxExpiries: null');
   expect(await run('queue configure q preset=job')).toMatchObject({
     code: 1,
     error: expect.stringContaining('jobs, events, live or null'),
@@ -28,6 +28,29 @@ test('export writes the word and what differs from it, and apply follows the fil
       .config({ preset: 'job' as never })
       .create(),
   ).rejects.toThrow('preset must be "jobs", "events", "live" or null, not "job"');
+});
+
+test('apply gives a new queue the retries of create(), keeps them, and leaves a queue without them alone', async () => {
+  const { run, queen } = await startCli();
+  await queen.queue('created').create();
+  await run('push pushed -d 1');
+  const names = ['created', 'new', 'pushed'];
+  const input = names.map((name) => `{ name: ${name}, options: { leaseTime: 9 } }`).join('\n---\n');
+  await run('apply -f -', { input });
+  const retries = async ({ admin }) =>
+    (await admin.listQueues()).queues
+      .toSorted((a, b) => a.name.localeCompare(b.name))
+      .map(({ options: it }) => [it.retryLimit, it.backoffMs?.[0], it.maxExpiries]);
+  const expected = [
+    [160, 1000, 20],
+    [160, 1000, 20],
+    [3, undefined, undefined],
+  ];
+  expect(await retries(queen)).toEqual(expected);
+  expect(await run('apply -f - --check', { input })).toMatchObject({ code: 0 });
+  const copy = await startCli();
+  await copy.run('apply -f -', { input: (await run('export')).out });
+  expect(await retries(copy.queen)).toEqual(expected);
 });
 
 test('QUEEN_DEFAULT_PRESET applies to new queues', async () => {

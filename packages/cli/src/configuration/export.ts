@@ -1,6 +1,6 @@
 // Writes a broker's configuration as the file that `apply` reads. Equal configurations give equal text.
 
-import type { Queen, ScheduleList } from '@queen-ts/client';
+import type { Queen, QueueConfig, ScheduleList } from '@queen-ts/client';
 import { stringify } from 'yaml';
 import { listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
 import { ownOptions } from '../input/queue-options.ts';
@@ -45,7 +45,10 @@ export async function* exportAll(queen: Queen): AsyncGenerator<string> {
       name,
       namespace: namespace || undefined,
       task: task || undefined,
-      options: present({ ...(reads ? withoutInherited(own) : own), kafkaCleanup }),
+      options: {
+        ...present({ ...(reads ? withoutInherited(own) : own), kafkaCleanup }),
+        ...absentRetries(own),
+      },
       reads,
       kafkaConfigs,
     });
@@ -80,6 +83,12 @@ export async function* exportQuotas(queen: Queen): AsyncGenerator<string> {
 /** Yields one YAML document for each key. */
 export async function* exportKeys(queen: Queen): AsyncGenerator<string> {
   for (const key of await fetchKeys(queen)) yield documentOf({ kind: 'Key', ...key });
+}
+
+/** `apply` would give a new queue the retries that its file does not name. */
+function absentRetries({ preset, backoffMs, maxExpiries }: QueueConfig): QueueConfig {
+  if (preset) return {};
+  return { ...(!backoffMs && { backoffMs: null }), ...(!maxExpiries && { maxExpiries: null }) };
 }
 
 function byName([a]: [string, unknown], [b]: [string, unknown]): number {

@@ -1,6 +1,7 @@
 // The options, labels and Kafka configs of a queue in a configuration file.
 
 import type { Queen, QueueConfig } from '@queen-ts/client';
+import { retriesFor } from '@queen-ts/client/internal';
 import { findQueue } from '../commands/lookups.ts';
 import { lineError } from '../input/lines.ts';
 import { changedOptions, describeChanges, ineffectiveOptions } from '../input/queue-options.ts';
@@ -11,7 +12,7 @@ import { routeChanges, routeOptions, withoutInherited } from './routes.ts';
 
 const RETENTION_SECONDS_MAX = 2 ** 31 - 1;
 
-/** A file states all options, so `create()` must not add its own. */
+/** The plan has all options, so `create()` must not add its own. */
 const PLAIN: QueueConfig = { backoffMs: null, maxExpiries: null };
 
 /** Compares a queue with the file. */
@@ -28,7 +29,8 @@ export async function planQueue(
   const old: QueueConfig = reads ? withoutInherited(stored, manifest.options) : stored;
   const ofRoute = await routeChanges(queen, before?.route, reads);
   const route = ofRoute.length > 0 ? routeOptions(reads) : {};
-  const options = { ...keptOptions(manifest, old), ...manifest.options };
+  const retries = defaultRetries(manifest, before && old);
+  const options = { ...keptOptions(manifest, old), ...retries, ...manifest.options };
   const isTopic = Boolean(options.kafkaPartitions);
   const configs = manifest.kafkaConfigs ?? (isTopic ? oldConfigs : {});
   if (!isTopic && Object.keys(configs).length > 0)
@@ -102,6 +104,16 @@ function ineffectiveSettings({ options, kafkaConfigs }: QueueManifest, all: Queu
   if (seconds === (options.retentionEnabled ? (options.retentionSeconds ?? 0) : 0)) return remarks;
   const needs = `${seconds > 0 ? 'retentionEnabled=true and ' : ''}retentionSeconds=${seconds}`;
   return [...remarks, `retention.ms has no effect without ${needs}.`];
+}
+
+/** The retries that `create()` gives, where the file names none. An existing queue that has none is left so. */
+function defaultRetries({ options }: QueueManifest, old: QueueConfig | undefined): QueueConfig {
+  const { maxExpiries, ...waits } = retriesFor(options);
+  const takesAll = old === undefined || Boolean(old.preset);
+  return {
+    ...((takesAll || Boolean(old.backoffMs?.length)) && waits),
+    ...((takesAll || Boolean(old.maxExpiries)) && { maxExpiries }),
+  };
 }
 
 /** Encryption, and what Kafka clients have set, stay unless the file names it. */

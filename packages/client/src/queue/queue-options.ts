@@ -47,7 +47,7 @@ export async function configureQueue<Result>(
 }
 
 /** The retries of the presets. They outlast an outage, and end a message that crashes its worker. */
-function retriesFor({ preset, backoffMs, maxExpiries }: QueueConfig): QueueConfig {
+export function retriesFor({ preset, backoffMs, maxExpiries }: QueueConfig): QueueConfig {
   if (preset) return {};
   const { jobs } = PRESET_DEFAULTS;
   return {
