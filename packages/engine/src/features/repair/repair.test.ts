@@ -2,6 +2,7 @@
 
 import { nextStep } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
+import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { setMode, settle } from '../../testing/pop-mode.ts';
 
@@ -169,4 +170,20 @@ test('a purge does not go on in a new queue of the same name', () => {
   });
   expect(outcome).toMatchObject({ found: true, messages: 3 });
   expect(ids(driver)).toBe('xy');
+});
+
+test.each([
+  ['a seek back', { kind: 'seek', target: { kind: 'instant', atUs: 0 } }],
+  ['the deletion of its cursors', { kind: 'deleteGroup', withRegistration: false }],
+])('%s forgets every skip of a group', (_, fields) => {
+  const driver = start();
+  driver.checksRows = false;
+  driver.push(Array.from({ length: 1100 }, () => ({ queue: 'q', partition: 'p' })));
+  driver.pop({ ...AT, batch: 1, autoAck: true });
+  for (let i = 0; i < 1100; i += 1) repair(driver, 'skip');
+  const notes = () => driver.engine.view(driver.nowUs).state.feature(DeliveryNotes).table.count;
+  expect(notes()).toBe(1100);
+  for (let command = { ...AT, ...fields }; command;)
+    command = nextStep(command, driver.plan(command));
+  expect(notes()).toBe(0);
 });

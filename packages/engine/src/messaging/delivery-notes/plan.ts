@@ -7,6 +7,7 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { writeU56 } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
 import { storedError } from '../ack/error-text.ts';
+import type { RowBudget } from '../pop-mode/forget.ts';
 import { DeliveryNotes, errorKey, OFFSET_BYTES, skipKey, workerKey } from './state.ts';
 import type { CursorPlace } from './state.ts';
 
@@ -26,6 +27,8 @@ const HOUR_US = 3_600_000_000;
 const ERROR_KEPT_US = 7 * 24 * HOUR_US;
 
 const SKIP_KEPT_US = 90 * 24 * HOUR_US;
+
+/** The notes of skips that one step removes in a partition. */
 const FORGOTTEN_MAX = 1000;
 
 /** Records why the message at `offset` is delivered again. `cursor` is its row after the ack. */
@@ -58,14 +61,19 @@ export function noteSkip(context: PlanContext, place: CursorPlace, offset: numbe
   });
 }
 
-/** Removes the notes of the skipped messages that a cursor will get again, among its first 1,000. Returns how many. */
-export function forgetSkips(context: PlanContext, place: CursorPlace, from: number): number {
+/** Removes the notes of the skipped messages that a group will get again. Returns false if more may be left. */
+export function forgetSkips(
+  context: PlanContext,
+  place: CursorPlace,
+  from: number,
+  budget: RowBudget,
+): boolean {
   const { state, scope } = context;
-  const noted = state.feature(DeliveryNotes).skipped(scope.tenant, place, FORGOTTEN_MAX);
-  const offsets = noted.filter((it) => it >= from);
+  const offsets = state.feature(DeliveryNotes).skipped(scope.tenant, place, FORGOTTEN_MAX, from);
   for (const offset of offsets)
     context.emit({ kind: 'noteRemove', key: skipKey(scope.tenant, place, offset) });
-  return offsets.length;
+  budget.left -= offsets.length;
+  return offsets.length < FORGOTTEN_MAX;
 }
 
 /**

@@ -89,14 +89,14 @@ export class DeliveryNotes {
     );
   }
 
-  /** Up to `max` of the offsets that repairs have skipped. */
-  skipped(tenant: string, place: CursorPlace, max: number): number[] {
+  /** Up to `max` of the offsets that repairs have skipped, none below `from`. */
+  skipped(tenant: string, place: CursorPlace, max: number, from = 0): number[] {
     if (!this.#shares.has(`s${tenant}`)) return [];
     const prefix = skipKey(tenant, place);
     const offsets: number[] = [];
     for (const { key } of this.table.rows({ prefix })) {
-      if (offsets.push(Number.parseInt(decodeUtf8(key, prefix.length, key.length)!, RADIX)) === max)
-        break;
+      const offset = Number.parseInt(decodeUtf8(key, prefix.length, key.length)!, RADIX);
+      if (offset >= from && offsets.push(offset) === max) break;
     }
     return offsets;
   }

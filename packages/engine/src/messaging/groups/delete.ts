@@ -7,6 +7,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { stepOf } from '../../state/step.ts';
 import { partitionsPerStep } from '../../state/work.ts';
+import { forgetSkips } from '../delivery-notes/plan.ts';
 import { clearControl } from '../flow-control/plan.ts';
 import { clearHandouts } from '../pop-mode/forget.ts';
 import { revokeReceipts } from '../pop-mode/set-mode.ts';
@@ -71,7 +72,15 @@ function deleteRows(
     if (budget.left <= 0) return outcome(deleted, false, ordinal);
     const row = partitions.row(ordinal);
     const cursorRow = row === 0 ? 0 : state.cursors.find(row, group.number);
-    const isCleared = cursorRow === 0 || clearHandouts(context, cursorRow, budget);
+    const isCleared =
+      cursorRow === 0 ||
+      (forgetSkips(
+        context,
+        { group: group.number, partition: state.partitions.number.get(row) },
+        0,
+        budget,
+      ) &&
+        clearHandouts(context, cursorRow, budget));
     if (!isCleared) return outcome(deleted, false, ordinal);
     budget.left -= 1;
     if (row === 0) continue;

@@ -91,7 +91,8 @@ function seekPartition(context: PlanContext, seeking: Seeking, row: number): boo
   const partition = state.partitions.number.get(row);
   const cursorRow = state.cursors.find(row, group.number);
   const place = { group: group.number, partition };
-  if (cursorRow !== 0) seeking.budget.left -= forgetSkips(context, place, target);
+  const hasSkipsLeft = cursorRow !== 0 && !forgetSkips(context, place, target, seeking.budget);
+  if (hasSkipsLeft && seeking.budget.left !== Infinity) return false;
   // A group with pop mode history must also forget its hand-outs and exits; others need only a new
   // row.
   if (cursorRow === 0 || !hasHandoutHistory(group)) {
