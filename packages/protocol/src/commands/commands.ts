@@ -148,6 +148,8 @@ export interface PushCommand {
   readonly madeBy?: 'engine' | 'route';
   /** For the copies of a filtered group, one number per item: the offset of its original. */
   readonly originalOffsets?: readonly number[] | undefined;
+  /** For the same copies: the time of each original. A block gets that of its last item. */
+  readonly originalTimesUs?: readonly number[] | undefined;
   /** Set for a dead letter that returns to its own partition. */
   readonly isReturn?: boolean;
 }

@@ -60,6 +60,7 @@ function pushOf(items: readonly object[]): fc.Arbitrary<PushCommand> {
     lanes: ABSENT,
     madeBy: ABSENT,
     originalOffsets: ABSENT,
+    originalTimesUs: ABSENT,
     isReturn: ABSENT,
   });
 }

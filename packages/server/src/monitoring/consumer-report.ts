@@ -57,7 +57,8 @@ export function* readConsumers(
   const search = query.search.toLowerCase();
   const isFound = (name = ''): boolean => search === '' || name.toLowerCase().includes(search);
   for (const queue of yield* readTotals(view, filter)) {
-    const groups = queue.groups.length === 0 && queue.pending > 0 ? [undefined] : queue.groups;
+    const live = queue.groups.filter(({ isDeleted }) => !isDeleted);
+    const groups = live.length === 0 && queue.pending > 0 ? [undefined] : live;
     for (const group of groups) {
       if (query.group !== '' && group?.group !== query.group) continue;
       if (!isFound(queue.queue) && !isFound(group?.group)) continue;

@@ -12,7 +12,7 @@ import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
 import { eachPartition, lagSeconds, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { findOldestUs, unreadLag } from '../totals/lag.ts';
-import { readGroupLag, readGroupTotals } from '../totals/queries.ts';
+import { isListedGroup, readGroupLag, readGroupTotals } from '../totals/queries.ts';
 import type { GroupTotals } from '../totals/queries.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
 
@@ -77,10 +77,7 @@ export function* readGroups(
   );
   for (const queue of yield* consumedQueues(view, filter.queue)) {
     for (const group of queue.groups) {
-      const hasMode = group.isPopMode || Object.keys(group.consumption.options).length > 0;
-      const isSetUp = group.isRegistered || hasMode || view.state.flow.groups.has(group);
-      const isListed = group.cursors > 0 || isSetUp;
-      if (isListed && (name === '' || group.name === name)) page.offer(group);
+      if (isListedGroup(view, group) && (name === '' || group.name === name)) page.offer(group);
     }
     if (view.spend(2 + queue.groups.length * 8)) yield;
   }

@@ -33,6 +33,8 @@ export interface GroupLag extends Lag {
 /** One group of one queue. */
 export interface GroupTotals extends GroupLag {
   readonly group: string;
+  /** Set for a deleted group that has left dead letters. */
+  readonly isDeleted?: true;
   readonly mode: 'ordered' | 'pop';
   readonly cursors: number;
   /** Messages that are not settled: those in flight too, and those in partitions without a cursor. */
@@ -122,12 +124,19 @@ export function* readTotals(
   return totals;
 }
 
+/** Whether a group is subscribed, is configured or has a cursor. */
+export function isListedGroup({ state }: EngineView, group: GroupState): boolean {
+  const hasMode = group.isPopMode || Object.keys(group.consumption.options).length > 0;
+  return group.cursors > 0 || group.isRegistered || hasMode || state.flow.groups.has(group);
+}
+
 /** Reads the totals of one group. */
 export function* readGroupTotals(view: EngineView, group: GroupState): Read<GroupTotals> {
   const lag = yield* readGroupLag(view, group);
   const { pending, processing, partitions } = yield* countGroup(view, group);
   return {
     group: group.name,
+    ...(isOnlyDeadLetters(view, group) && { isDeleted: true }),
     mode: group.isPopMode ? 'pop' : 'ordered',
     cursors: group.cursors,
     pending,
@@ -136,6 +145,10 @@ export function* readGroupTotals(view: EngineView, group: GroupState): Read<Grou
     partitionsWithLag: partitions,
     ...lag,
   };
+}
+
+function isOnlyDeadLetters(view: EngineView, group: GroupState): boolean {
+  return group.deadLetters > 0 && !isListedGroup(view, group);
 }
 
 /** Reads the age of a group's oldest pending message. */

@@ -53,10 +53,10 @@ export class NextBlock implements BlockSource, LinkedBlock {
 
   /** Describes the block for a partition that exists. */
   placeIn(row: number): void {
-    const { partitions, nowUs } = this.#context.state;
+    const { partitions } = this.#context.state;
     this.#describe(partitions.number.get(row));
     this.baseOffset = partitions.tail.get(row);
-    this.createdUs = Math.max(nowUs, partitions.lastAppendUs.get(row) + 1);
+    this.createdUs = Math.max(this.#timeUs(), partitions.lastAppendUs.get(row) + 1);
     this.links = this.#context.linksOf(row, this);
   }
 
@@ -64,8 +64,14 @@ export class NextBlock implements BlockSource, LinkedBlock {
   placeInNew(partition: number): void {
     this.#describe(partition);
     this.baseOffset = 0;
-    this.createdUs = this.#context.state.nowUs;
+    this.createdUs = this.#timeUs();
     this.links = NO_LINKS;
+  }
+
+  #timeUs(): number {
+    const times = this.command.originalTimesUs;
+    if (times === undefined) return this.#context.state.nowUs;
+    return times[this.positions[this.toExclusive - 1]!]!;
   }
 
   #describe(partition: number): void {

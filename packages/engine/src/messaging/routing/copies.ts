@@ -25,14 +25,20 @@ export class Copies {
   /** By position, with holes. */
   readonly #priorities: number[] = [];
   readonly #originalOffsets: number[] | undefined;
+  readonly #originalTimesUs: number[] | undefined;
   /** The positions of the items, by the name of their partition. */
   readonly #partitions = new Map<string, number[]>();
   readonly #producerSub: string | null;
   readonly #sealing: number;
 
-  /** @param keepsOffsets whether each copy stores the offset of its original. */
-  constructor(producerSub: string | null, sealing: number, keepsOffsets: boolean) {
-    this.#originalOffsets = keepsOffsets ? [] : undefined;
+  /** @param keeps what each copy has of its original. */
+  constructor(
+    producerSub: string | null,
+    sealing: number,
+    keeps: { readonly offset: boolean; readonly time: boolean },
+  ) {
+    this.#originalOffsets = keeps.offset ? [] : undefined;
+    this.#originalTimesUs = keeps.time ? [] : undefined;
     this.#producerSub = producerSub;
     this.#sealing = sealing;
   }
@@ -59,10 +65,20 @@ export class Copies {
     this.#ids.push(ID[0]!, ID[1]!, ID[2]!, ID[3]!);
     this.#traceIds.push(...(block.traceId(ordinal) ?? NO_TRACE));
     this.#originalOffsets?.push(block.baseOffset + ordinal);
+    this.#originalTimesUs?.push(block.createdUs);
     const positions = this.#partitions.get(partition);
     if (positions === undefined) this.#partitions.set(partition, [this.count]);
     else positions.push(this.count);
     this.count += 1;
+  }
+
+  /** Whether a copy from that time may join the others. Those of one partition form one block, which has one time. */
+  admits(partition: string, createdUs: number): boolean {
+    const times = this.#originalTimesUs;
+    const first = times && this.#partitions.get(partition)?.[0];
+    return (
+      first === undefined || Math.floor(times![first]! / 1000) === Math.floor(createdUs / 1000)
+    );
   }
 
   /** Gives the latest copy a priority. */
@@ -110,6 +126,7 @@ export class Copies {
       traceIds: new Uint32Array(this.#traceIds),
       sealings: Uint8Array.of(this.#sealing),
       originalOffsets: this.#originalOffsets,
+      originalTimesUs: this.#originalTimesUs,
       ...(this.#priorities.length > 0 && {
         priorities: Uint8Array.from({ length: this.count }, (_, i) => this.#priorities[i] ?? 0),
       }),

@@ -13,6 +13,7 @@ import {
   NO_OPENER,
   PayloadFields,
   SEALING,
+  versionOfCapability,
 } from '@queen-ts/protocol';
 import type { LogPosition, PayloadReader } from '@queen-ts/protocol';
 import { Priorities } from '../../state/pools/priorities.ts';
@@ -43,6 +44,9 @@ const BATCH_BYTES = 1024 * 1024;
 /** The cost of a message and of a copy beside their bytes, and of testing a message for one route. */
 const MESSAGE_BYTES = 384;
 const TEST_BYTES = 16;
+
+/** The cost of storing a route's copies before their batch is full. */
+const STORE_BYTES = 2048;
 
 /** The cost of sealing a copy. */
 const SEAL_BYTES = 2048;
@@ -121,7 +125,11 @@ export class Pass {
       block.bookmark = state.feature(Routes).bookmarks.get(this.#stored.position) ?? block.bookmark;
     const kind = { producerSub: block.producerSub, isSealed: isSealed(block) };
     const { producerSub, isSealed: wasSealed } = this.#batchKind ?? kind;
-    if (producerSub !== kind.producerSub || wasSealed !== kind.isSealed)
+    const isLater = this.#readers.some(
+      ({ copies }) => copies?.admits(message.partition, append.createdUs) === false,
+    );
+    if (isLater) this.#budget.left -= STORE_BYTES * this.#readers.length;
+    if (isLater || producerSub !== kind.producerSub || wasSealed !== kind.isSealed)
       this.#store(progressAt(append, first));
     this.#batchKind = kind;
     const reserved = state.feature(Reservations);
@@ -262,7 +270,12 @@ export class Pass {
     const plain = mustSeal ? message.payload : undefined;
     const payload = plain && this.#cipher!.seal(plain, message.bindingIn(queue.name, partition));
     const sealing = wasSealed || mustSeal ? SEALING.SEALED : SEALING.WAIVED;
-    reader.copies ??= new Copies(message.block.producerSub, sealing, queue.isHidden);
+    reader.copies ??= new Copies(message.block.producerSub, sealing, {
+      offset: queue.isHidden,
+      time:
+        queue.isHidden &&
+        this.#context.state.clusterVersion >= versionOfCapability('originalTimes'),
+    });
     reader.copies.add(message, partition, payload);
     const bytes = MESSAGE_BYTES + message.block.frameSize(message.ordinal);
     this.#batchBytes += bytes;

@@ -105,6 +105,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   servedWith: 8,
   overtakenMessages: 8,
   envelopes: 8,
+  originalTimes: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */
