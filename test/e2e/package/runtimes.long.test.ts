@@ -63,6 +63,13 @@ test.each([
   expect(await queen.queue(name).wait(false).pop()).toMatchObject([{ data: 'long' }]);
 });
 
+test("under Bun, 300 watches leave room for the application's own fetch", async () => {
+  const { output, ended } = project.start([bin('bun'), 'many-watches.mjs', broker.process.url], {
+    env: OFFLINE,
+  });
+  expect([await ended, output]).toEqual([0, { stdout: '300\n', stderr: '' }]);
+});
+
 test.each(['before', 'after', 'never'])(
   'under Deno, a signal listener that is added %s decides the exit',
   async (when) => {

@@ -76,3 +76,17 @@ test.each([
   await other.queue('late').partition('p').send(7);
   expect(await pop).toMatchObject([{ data: 7 }]);
 });
+
+test('watches beyond the limit leave connections for pushes, and get every message', async () => {
+  const { queen, paths } = await limited({ maxConnections: 3 });
+  const names = ['a', 'b', 'c'];
+  const seen = names.map(async (name) => {
+    const payloads = [];
+    for await (const { payload } of queen.queue('q').partition(name).watch({ offset: 'end' }))
+      if (payloads.push(payload) === 2) return payloads;
+  });
+  await vi.waitUntil(() => paths.filter((it) => it.includes('wait=false')).length >= 4, 10_000);
+  expect(paths.filter((it) => !it.includes('wait=false'))).toHaveLength(1);
+  for (const name of [...names, ...names]) await queen.queue('q').partition(name).send(name);
+  expect(await Promise.all(seen)).toEqual(names.map((it) => [it, it]));
+});

@@ -68,9 +68,10 @@ export async function* watch<T = unknown, Output = T>(
   broker: string | readonly string[] | QueenOptions,
   { queue, partition, schema, ...options }: WatchTarget<T, Output> & WatchOptions,
 ): AsyncGenerator<WatchEvent<T, Output>, void> {
-  const settings = readSettings(broker);
+  const given = readSettings(broker);
+  const settings = { ...given, fetch: given.fetch ?? fetch };
   const log = createLog(settings.logger, settings.structuredLogs);
-  const http = new HttpClient(settings, fetchTransport(settings.fetch ?? fetch, settings), log);
+  const http = new HttpClient(settings, fetchTransport(settings.fetch, settings), log);
   try {
     yield* watchPartition({ http, log, settings }, { queue, partition, schema }, options);
   } finally {
@@ -105,12 +106,14 @@ async function* follow<T>(
 ): AsyncGenerator<WatchEvent<T, never>, void> {
   knownKeys('watch()', options, ['offset', 'after', 'signal']);
   const { offset, signal } = options;
-  const path = api`/watch/queue/${queue}/partition/${partition}` + queryString({ offset });
+  const route = api`/watch/queue/${queue}/partition/${partition}`;
+  const path = route + queryString({ offset });
+  const briefPath = route + queryString({ offset, wait: false });
   let position = options.after;
   let failureCount = 0;
   const connectOnce = async function* (): AsyncGenerator<WatchEvent<T, never>, void> {
     if (failureCount > 0) await http.pause(backoffMs(failureCount, RECONNECT), signal);
-    const chunks = http.download({ path, signal, lastEventId: position }, HEARTBEAT_MS);
+    const chunks = http.download({ path, signal, lastEventId: position }, HEARTBEAT_MS, briefPath);
     for await (const { id, event = 'message', data } of eventsOf(chunks)) {
       if (signal?.aborted) return;
       if (id === undefined) continue;

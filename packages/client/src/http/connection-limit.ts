@@ -1,5 +1,5 @@
 // Some runtimes open only a few connections at once, and queue further requests. If long polls took them all, acks,
-// renewals and pushes would wait until one ends. So only some polls wait at the broker, and the others ask repeatedly.
+// renewals and pushes would wait until one ends. So only some polls and watches wait at the broker, and the others ask repeatedly.
 
 import type { Settings } from '../core/options.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
@@ -16,11 +16,18 @@ const SPARE_CONNECTIONS = 2;
 
 const PAUSES = { baseMs: 100, capMs: 1000 };
 
+/** The pause of a reader that has no connection of its own. */
+export const ASK_AGAIN_MS = 500;
+
 /** A connection that a long poll or a stream holds. */
 interface Hold {
   /** In workerd a poll never settles if its request ends first. */
   readonly endsAtMs: number;
 }
+
+type Release = () => void;
+
+const NO_HOLD: Release = () => {};
 
 /** The runtime's limit is shared by all clients. */
 const RUNTIME_HOLDS = new Set<Hold>();
@@ -47,12 +54,15 @@ export class ConnectionLimit {
   readonly #holdsMax: number;
   readonly #holds: Set<Hold>;
   readonly #countsOnlyPops: boolean;
+  /** Whether other tabs and web workers draw on the same connections. */
+  readonly #isShared: boolean;
 
   private constructor(connectionsMax: number, isDefault: boolean) {
     this.#holdsMax = connectionsMax - SPARE_CONNECTIONS;
     this.#holds = isDefault && !ISOLATES_REQUESTS ? RUNTIME_HOLDS : new Set();
     // The calls of a shared client belong to requests with a limit each. Workers have a client of their own.
     this.#countsOnlyPops = isDefault && ISOLATES_REQUESTS;
+    this.#isShared = isDefault && !ISOLATES_REQUESTS && connectionsMax === WEB_CONNECTIONS;
   }
 
   /** Undefined if there is no limit. */
@@ -62,10 +72,10 @@ export class ConnectionLimit {
     return new ConnectionLimit(connectionsMax, maxConnections === null);
   }
 
-  /** Counts a stream, which cannot do without its connection. Returns a function that ends this. */
-  holdStream(): () => void {
+  /** Takes a connection for a stream. Resolves with undefined if none is free and the stream can do without. */
+  async holdStream(needsConnection: boolean): Promise<Release | undefined> {
     // A stream in workerd counts only until its head has arrived.
-    return ISOLATES_REQUESTS ? () => {} : this.#hold(Infinity);
+    return ISOLATES_REQUESTS ? NO_HOLD : this.#hold(Infinity, needsConnection);
   }
 
   /** Sends a long poll. A pop takes as long as it would have, and other polls may return early without news. */
@@ -74,14 +84,13 @@ export class ConnectionLimit {
     const endMs = SYSTEM_TIMERS.now() + request.longPollMs!;
     for (let count = 1; ; count += 1) {
       const leftMs = Math.max(1, Math.ceil(endMs - SYSTEM_TIMERS.now()));
-      if (this.#hasRoom() || request.needsConnection === true) {
-        const release = this.#hold(endMs);
+      const release = await this.#hold(endMs, request.needsConnection === true);
+      if (release !== undefined)
         return sender.send(count === 1 ? request : withWait(request, leftMs)).finally(release);
-      }
       const body = await sender.send(withWait(request, 1));
       if (hasNews(body) || SYSTEM_TIMERS.now() >= endMs) return body;
       const isPop = request.method === 'GET';
-      const pauseMs = isPop ? backoffMs(count, PAUSES) : PAUSES.capMs / 2;
+      const pauseMs = isPop ? backoffMs(count, PAUSES) : ASK_AGAIN_MS;
       await sender.pause(Math.min(pauseMs, leftMs), request.signal);
       if (!isPop) return body;
     }
@@ -93,11 +102,41 @@ export class ConnectionLimit {
     return this.#holds.size < this.#holdsMax;
   }
 
-  #hold(endsAtMs: number): () => void {
+  async #hold(endsAtMs: number, isForced: boolean): Promise<Release | undefined> {
+    if (!this.#hasRoom() && !isForced) return undefined;
     const hold = { endsAtMs };
     this.#holds.add(hold);
-    return () => void this.#holds.delete(hold);
+    const unlock = this.#isShared ? await lockOneOf(this.#holdsMax) : NO_HOLD;
+    const release = (): void => {
+      this.#holds.delete(hold);
+      unlock?.();
+    };
+    if (unlock !== undefined || isForced) return release;
+    release();
+    return undefined;
   }
+}
+
+interface WebLocks {
+  request(name: string, options: object, use: (lock: unknown) => unknown): Promise<unknown>;
+}
+
+/** Takes one of the Web Locks that stand for the connections of an origin's tabs. A tab that closes frees its own. */
+async function lockOneOf(count: number): Promise<Release | undefined> {
+  const locks = (globalThis as { navigator?: { locks?: WebLocks } }).navigator?.locks;
+  if (locks === undefined) return NO_HOLD;
+  for (let i = 0; i < count; i += 1) {
+    const unlock = await new Promise<Release | undefined>((resolve) => {
+      const use = (lock: unknown): unknown =>
+        lock ? new Promise<void>((end) => resolve(end)) : resolve(undefined);
+      // A page that may not use storage gets no locks.
+      locks
+        .request(`queen-ts:connection:${i}`, { ifAvailable: true }, use)
+        .catch(() => resolve(NO_HOLD));
+    });
+    if (unlock !== undefined) return unlock;
+  }
+  return undefined;
 }
 
 function runtimeLimit(usesFetch: boolean): number {

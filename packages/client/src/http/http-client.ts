@@ -8,7 +8,7 @@ import { invalidArgument, messageOf, QueenError, withUnknownOutcome } from '../e
 import { BusySet } from '../platform/busy-map.ts';
 import { mintId } from '../platform/ids.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
-import { ConnectionLimit } from './connection-limit.ts';
+import { ASK_AGAIN_MS, ConnectionLimit } from './connection-limit.ts';
 import {
   isPage,
   isUnreachable,
@@ -84,6 +84,8 @@ export interface Request {
 
 /** How a call by route is sent. */
 type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
+
+type Download = Pick<Request, 'path' | 'waitMs' | 'signal' | 'hold' | 'lastEventId'>;
 
 /** The HTTP side of one client. */
 export class HttpClient {
@@ -176,11 +178,24 @@ export class HttpClient {
   /**
    * A GET whose body is yielded as it arrives. It is retried only until the body begins. The client's
    * timeout applies to each chunk, after the `silenceMs` that the broker may leave between two.
+   * @param briefPath takes the place of `path` while no connection is free. Its response must end without a wait.
    */
   async *download(
-    request: Pick<Request, 'path' | 'waitMs' | 'signal' | 'hold' | 'lastEventId'>,
+    request: Download,
     silenceMs = 0,
+    briefPath?: string,
   ): AsyncGenerator<Uint8Array> {
+    const release = await this.#limit?.holdStream(briefPath === undefined);
+    const isBrief = this.#limit !== undefined && release === undefined;
+    try {
+      yield* this.#chunks(isBrief ? { ...request, path: briefPath! } : request, silenceMs);
+    } finally {
+      release?.();
+    }
+    if (isBrief) await this.pause(ASK_AGAIN_MS, request.signal);
+  }
+
+  async *#chunks(request: Download, silenceMs: number): AsyncGenerator<Uint8Array> {
     const call = { ...request, method: 'GET', repeat: 'safe', isStreamed: true } as const;
     const stream = await this.send<BodyStream>(call);
     const read = (): Promise<Uint8Array | undefined> =>
@@ -195,11 +210,9 @@ export class HttpClient {
           fail('timeout', `no data for ${timeoutMillis} ms`),
         );
       });
-    const release = this.#limit?.holdStream();
     try {
       for (let chunk = await read(); chunk !== undefined; chunk = await read()) yield chunk;
     } finally {
-      release?.();
       stream.cancel();
     }
   }
