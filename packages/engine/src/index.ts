@@ -71,6 +71,7 @@ export {
   EPOCH,
   epochOf,
   isHandedOver,
+  isNewestGeneration,
   requireNewestGeneration,
 } from './features/site/generations.ts';
 export { SiteState } from './features/site/state.ts';

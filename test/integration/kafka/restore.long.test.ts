@@ -5,6 +5,8 @@ import {
   CREATE_TOPICS,
   ERROR,
   METADATA,
+  OFFSET_COMMIT,
+  OFFSET_FETCH,
   OFFSET_FOR_LEADER_EPOCH,
 } from '@queen-ts/kafka/testing';
 import { rmSync } from 'node:fs';
@@ -93,10 +95,27 @@ test.each(['delete', 'compact'])(
     expect(await Promise.all([first, abandoned, last, 0].map(endOf))).toEqual([5, 0, 13, 13]);
     expect(await Promise.all([first, last + 1, last, -1].map(errorOf))).toEqual([
       ERROR.FENCED_LEADER_EPOCH,
-      ERROR.UNKNOWN_LEADER_EPOCH,
+      ERROR.INCONSISTENT_CLUSTER_ID,
       0,
       0,
     ]);
     expect(await listOffset(client, 't', -1)).toMatchObject({ offset: 13, leaderEpoch: last });
+
+    // A consumer that comes back from a newer cluster starts over, also after its restart.
+    const partitions = [{ currentLeaderEpoch: last + 1, leaderEpoch: last + 1 }];
+    expect(
+      await client.request(OFFSET_FOR_LEADER_EPOCH, { topics: [{ topic: 't', partitions }] }),
+    ).toMatchObject({ topics: [{ partitions: [{ errorCode: 0, endOffset: 0 }] }] });
+    const commit = { partitionIndex: 0, committedOffset: 9, committedLeaderEpoch: last + 1 };
+    await client.request(OFFSET_COMMIT, {
+      groupId: 'g',
+      topics: [{ name: 't', partitions: [commit] }],
+    });
+    const { groups } = await client.request(OFFSET_FETCH, {
+      groups: [{ groupId: 'g', topics: null }],
+    });
+    const { committedLeaderEpoch } = groups[0].topics[0].partitions[0];
+    expect(committedLeaderEpoch).toBeLessThan(first);
+    expect(await endOf(committedLeaderEpoch)).toBe(0);
   },
 );

@@ -6,7 +6,7 @@ import { LANE_RUN } from '@queen-ts/protocol';
 import type { FETCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';
-import { epochError, leaderEpochOf } from './leader-epochs.ts';
+import { fetchEpochError, leaderEpochOf } from './leader-epochs.ts';
 import { LOOKUP_UNITS, lookUpTopic } from './topic-lookup.ts';
 
 /** The most records of one response. It bounds the memory of the plan, which has a run for each at worst. */
@@ -88,7 +88,7 @@ export function* planFetch(
       const { fetchOffset: offset, partitionMaxBytes } = askedLane;
       const limit = Math.max(0, Math.min(partitionMaxBytes, bytesLeft));
       const countMax = limit > 0 || recordsLeft === RECORDS_MAX ? recordsLeft : 0;
-      const refusal = isFound ? epochError(view, askedLane.currentLeaderEpoch) : topic;
+      const refusal = isFound ? fetchEpochError(view, askedLane.currentLeaderEpoch) : topic;
       const read =
         isFound && refusal === undefined
           ? yield* (closesGaps ? readLane : readPastGaps)(view, topic, {

@@ -2,7 +2,7 @@
 // after a promotion or a restore, and goes back to where the histories part (ADR 0101).
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { EPOCH, epochEnd, epochOf, hasLane } from '@queen-ts/engine';
+import { EPOCH, epochEnd, epochOf, hasLane, isNewestGeneration } from '@queen-ts/engine';
 import { route } from '../port/route.ts';
 import { OFFSET_FOR_LEADER_EPOCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
@@ -18,10 +18,32 @@ export function leaderEpochOf({ state }: EngineView): number {
   return epochOf(state);
 }
 
-/** The error code for a client that expects another epoch, if it does. */
-export function epochError({ state }: EngineView, expected = -1): number | undefined {
-  if (expected < EPOCH.MIN || expected === epochOf(state)) return undefined;
-  return expected < epochOf(state) ? ERROR.FENCED_LEADER_EPOCH : ERROR.UNKNOWN_LEADER_EPOCH;
+/** The error code for a client that expects another epoch, if it has to ask again. One from another history need not. */
+export function epochError(view: EngineView, expected = -1): number | undefined {
+  const own = epochOf(view.state);
+  if (expected < EPOCH.MIN || expected === own || isForeign(view, expected)) return undefined;
+  return expected < own ? ERROR.FENCED_LEADER_EPOCH : ERROR.UNKNOWN_LEADER_EPOCH;
+}
+
+/**
+ * The same for a fetch. Kafka's Java client never accepts a lower epoch, and repeats a fetch in silence after each of the
+ * usual errors. It throws for this one.
+ */
+export function fetchEpochError(view: EngineView, expected = -1): number | undefined {
+  return isForeign(view, expected) ? ERROR.INCONSISTENT_CLUSTER_ID : epochError(view, expected);
+}
+
+/**
+ * The epoch to report for a committed offset. A client would wait forever for a leader with a higher one. No generation
+ * has the lowest, so the client reads from the start.
+ */
+export function reportedEpoch(committed: number, own: number): number {
+  return committed > own ? EPOCH.MIN : committed;
+}
+
+/** Whether a client has read from a cluster that was founded after this one, such as a restored copy. */
+function isForeign(view: EngineView, epoch: number): boolean {
+  return epoch > epochOf(view.state) && isNewestGeneration(view);
 }
 
 /** The row of the API table. It reads linearizably, because a stale end would send the consumer back. */

@@ -3,6 +3,7 @@
 import { checkKafkaReader, readKafkaCommits } from '@queen-ts/engine';
 import { NAME_BUDGET_BYTES } from '@queen-ts/protocol';
 import type { KafkaCommit } from '@queen-ts/protocol';
+import { leaderEpochOf, reportedEpoch } from '../fetch/leader-epochs.ts';
 import { route } from '../port/route.ts';
 import type { RequestContext, Route } from '../port/route.ts';
 import { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from '../wire/apis/offsets.ts';
@@ -118,17 +119,19 @@ async function fetchGroup(
   const found = await readLatest(context, function* (view) {
     const claim = { memberId: memberId ?? '', instanceId: undefined, generation };
     const error = memberId || generation >= 0 ? checkKafkaReader(view, groupId, claim) : undefined;
-    return error ?? (yield* readKafkaCommits(view, groupId, topics, requireStable));
+    if (error !== undefined) return error;
+    const commits = yield* readKafkaCommits(view, groupId, topics, requireStable);
+    return typeof commits === 'string' ? commits : { commits, epoch: leaderEpochOf(view) };
   });
   if (typeof found === 'string') return failedGroup(context, asked, ERROR[found]);
   return {
     groupId,
-    topics: found.map((topic) => ({
+    topics: found.commits.map((topic) => ({
       name: topic.name,
       partitions: topic.lanes.map(({ lane, error, commit = NO_COMMIT }) => ({
         partitionIndex: lane,
         committedOffset: commit.offset,
-        committedLeaderEpoch: commit.leaderEpoch,
+        committedLeaderEpoch: reportedEpoch(commit.leaderEpoch, found.epoch),
         metadata: commit.metadata,
         errorCode: ERROR[error],
       })),

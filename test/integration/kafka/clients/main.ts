@@ -14,7 +14,7 @@ import { failover } from './failover.ts';
 import { kafkaGoGaps } from './gaps.ts';
 import { groupProtocols } from './group-protocols.ts';
 import { LIBRARIES, tryLibrary } from './libraries.ts';
-import { changeOfSite } from './sites.ts';
+import { changeOfSite, movingBack } from './sites.ts';
 import { streamsSoak } from './streams-soak.ts';
 import { startApacheKafka, startQueen } from './targets.ts';
 import type { StartTarget } from './targets.ts';
@@ -33,6 +33,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   protocols: groupProtocols,
   connections: badConnections,
   sites: changeOfSite,
+  'moving-back': movingBack,
   ...EXACTLY_ONCE,
   soak: streamsSoak,
 };
@@ -54,8 +55,15 @@ const { names, start } = readToolOptions(
       isApache
         ? NAMES.filter(
             (it) =>
-              !['failover', 'protocols', 'connections', 'sites', 'soak', 'kafka-go'].includes(it) &&
-              !(it in EXACTLY_ONCE),
+              ![
+                'failover',
+                'protocols',
+                'connections',
+                'sites',
+                'moving-back',
+                'soak',
+                'kafka-go',
+              ].includes(it) && !(it in EXACTLY_ONCE),
           )
         : NAMES,
       '--only',

@@ -2,11 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { reservePort } from '@queen-ts/base/testing';
+import { propertiesFile } from '@queen-ts/bench/apache-kafka';
 import type { Stage } from '@queen-ts/bench/stage';
 import { cli } from '../../../e2e/cluster/backup/operator.ts';
 import { eventually } from '../../../support/eventually.ts';
+import { ownClass } from './java.ts';
 import { LIBRARIES } from './libraries.ts';
 import { Program } from './program.ts';
 
@@ -62,7 +65,46 @@ export async function changeOfSite(stage: Stage): Promise<string> {
   return `nothing skipped or repeated; pauses in a switch: ${pauses.join(', ')}`;
 }
 
-async function startSite(stage: Stage, address: string, source?: string) {
+/** A Java consumer reads from a restored copy, and is then moved back to the original, whose leader epoch is lower. */
+export async function movingBack(stage: Stage): Promise<string> {
+  const port = await reservePort();
+  const address = `127.0.0.1:${port}`;
+  // Only a client that bootstraps again forgets the epoch.
+  const commands = ['rebootstrap', 'none'].map((strategy) => {
+    const settings = { 'bootstrap.servers': address, 'metadata.recovery.strategy': strategy };
+    return ownClass('Driver', [propertiesFile(stage, settings)]);
+  });
+  const original = await startSite(stage, address);
+  const post = ({ node }, path, body) =>
+    stage.connect(node).request('POST', `/api/v1/${path}`, body);
+  await post(original, 'configure', { queue: 't', options: { kafkaPartitions: 1 } });
+  await post(original, 'push', { items: [{ queue: 't', payload: 1 }] });
+  const [backup, dataDirectory] = ['backup', 'data'].map((it) => join(stage.folder(), it));
+  await cli('backup', 'create', backup, '--url', original.node.url);
+  await cli('backup', 'restore', backup, '--dir', dataDirectory);
+  const restored = await startSite(stage, address, undefined, { dataDirectory });
+  await post(restored, 'push', { items: [{ queue: 't', payload: 2 }] });
+  await post(original, 'push', { items: [{ queue: 't', payload: 3 }] });
+  let site = restored;
+  const name = createServer((it) =>
+    pipeline(it, connect(site.kafkaPort, '127.0.0.1'), it, () => {}),
+  );
+  name.listen(port, '127.0.0.1').unref();
+  const readers = commands.map((it) => new Program(stage, it));
+  for (const reader of readers) reader.write('follow t\n');
+  for (const it of readers) await it.until('the restored records', () => it.lines.at(-1) === '2');
+  site = original;
+  await restored.node.kill();
+  const ends = readers.map(async (it) => {
+    await it.until('a record or an error', () => /^(3|error)/.test(it.lines.at(-1)!));
+    assert.match(it.lines.join(' '), /^1 2 (1 3$|error .*Unexpected error code 104)/);
+    return it.lines.at(-1) === '3' ? 'reads on' : 'gets error 104';
+  });
+  const [again, without] = await Promise.all(ends);
+  return `with a new bootstrap it ${again}, and without one it ${without}`;
+}
+
+async function startSite(stage: Stage, address: string, source?: string, setup = {}) {
   const kafkaPort = await reservePort();
   const environment = {
     QUEEN_KAFKA_EMBEDDED: 'true',
@@ -75,7 +117,7 @@ async function startSite(stage: Stage, address: string, source?: string) {
       QUEEN_LINK_SOURCE_TOKEN: TOKEN,
     }),
   };
-  return { kafkaPort, node: await stage.node({ environment }) };
+  return { kafkaPort, node: await stage.node({ environment, ...setup }) };
 }
 
 function standby(...args: string[]) {

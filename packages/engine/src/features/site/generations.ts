@@ -42,6 +42,11 @@ export function isHandedOver(site: Site | undefined): boolean {
   return (site?.fence?.successors.length ?? 0) > 0;
 }
 
+/** Whether no other cluster is known to continue this history. */
+export function isNewestGeneration({ state, isCopy }: EngineView): boolean {
+  return !isCopy && !isHandedOver(state.feature(SiteState).site);
+}
+
 /** Call it before a position is declared lost. Throws `standby` if another cluster may know better. */
 export function requireNewestGeneration({ state, isCopy }: EngineView): void {
   if (isHandedOver(state.feature(SiteState).site)) throw handedOver();
