@@ -158,6 +158,11 @@ describe('kubernetes', () => {
     expect(documents.map((it) => it.includes('resource-policy: keep'))).toEqual([true, true]);
   });
 
+  it('keeps rendering the policy of a release that has had it', () => {
+    for (const name of ['rollout-guard', 'statefulset'])
+      expect(read(`helm/queen-ts/templates/${name}.yaml`)).toContain('"queen-ts.hasGuardPolicy"');
+  });
+
   it('lists every file in the kustomization', () => {
     const { resources } = parse(read('kubernetes', 'kustomization.yaml')) as {
       resources: string[];

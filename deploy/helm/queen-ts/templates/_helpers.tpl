@@ -99,6 +99,20 @@ helm.sh/chart: {{ include "queen-ts.labelValue" (printf "%s-%s" .Chart.Name .Cha
 {{- if ne (toString (.Values.rolloutGuard).enabled) "false" }}true{{ end -}}
 {{- end }}
 
+{{- /*
+Once a release has the guard's policy, every later revision renders it: Helm cannot roll back to a kept resource that the
+current revision lacks. A release of chart 0.6.0 has no annotation that says so, but its budget does.
+*/ -}}
+{{- define "queen-ts.hasGuardPolicy" -}}
+{{- $name := include "queen-ts.name" . -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $budget := lookup "policy/v1" "PodDisruptionBudget" .Release.Namespace $name -}}
+{{- $isWanted := and (include "queen-ts.isGuarded" .) (gt (int .Values.replicas) 1) -}}
+{{- $isNoted := dig "metadata" "annotations" "queen-ts/guard-policy" "" $running -}}
+{{- $isInUse := and $budget (ne (dig "metadata" "annotations" "queen-ts/rollout-guard" "" $budget) "off") -}}
+{{- if and (or $isWanted $isNoted $isInUse) (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) }}true{{ end -}}
+{{- end }}
+
 {{- /* The members' `env`, with each name once: `extraEnv` overrides `env`, and both override the chart. */ -}}
 {{- define "queen-ts.memberEnv" -}}
 {{- $extra := dict }}

@@ -7,7 +7,7 @@ metadata:
   labels: {{- include "queen-ts.labels" . | nindent 4 }}
   {{- if not (include "queen-ts.isGuarded" .) }}
   annotations:
-    # The admission policy of an earlier revision is kept, and reads this.
+    # The admission policy of an earlier revision stays, and reads this.
     queen-ts/rollout-guard: 'off'
   {{- end }}
 spec:

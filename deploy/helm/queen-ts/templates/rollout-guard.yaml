@@ -1,4 +1,4 @@
-{{- if and (include "queen-ts.isGuarded" .) (gt (int .Values.replicas) 1) (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) }}
+{{- if include "queen-ts.hasGuardPolicy" . }}
 {{- $name := include "queen-ts.name" . }}
 {{- $policy := printf "%s-rollout.%s" $name .Release.Namespace }}
 # A StatefulSet with parallel pod management deletes its highest pod even while a lower one is down, and

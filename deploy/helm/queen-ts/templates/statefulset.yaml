@@ -5,6 +5,10 @@ kind: StatefulSet
 metadata:
   name: {{ include "queen-ts.name" . }}
   labels: {{- include "queen-ts.labels" . | nindent 4 }}
+  {{- if include "queen-ts.hasGuardPolicy" . }}
+  annotations:
+    queen-ts/guard-policy: rendered
+  {{- end }}
 spec:
   serviceName: {{ include "queen-ts.name" . }}-members
   replicas: {{ if (.Values.maintenance).enabled }}0{{ else }}{{ .Values.replicas }}{{ end }}
