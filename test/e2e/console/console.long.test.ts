@@ -10,12 +10,14 @@ import { launchBrowser, visit } from './browser.ts';
 import { accessCases } from './cases/access.ts';
 import { clusterCases } from './cases/cluster.ts';
 import { deadLetterCases } from './cases/dead-letters.ts';
+import { filteredCases } from './cases/filtered.ts';
 import { findCases } from './cases/find.ts';
 import { flowControlCases } from './cases/flow-control.ts';
 import { frameCases } from './cases/frame.ts';
 import { groupCases } from './cases/groups.ts';
 import { jobCases } from './cases/jobs.ts';
 import { kafkaCases } from './cases/kafka.ts';
+import { keySetCases } from './cases/key-set.ts';
 import { overviewCases, startBacklog } from './cases/overview.ts';
 import { partitionCases } from './cases/partition.ts';
 import { poolCases } from './cases/pools.ts';
@@ -40,12 +42,15 @@ describe('with many names', () => scaleCases(useCluster(1)));
 
 describe('with the Kafka port', () => kafkaCases(() => browser!));
 
+describe('with a key set', () => keySetCases(() => browser!));
+
 describe('on three nodes', () => {
   const scene = useCluster(3);
   beforeAll(() => startBacklog(scene()));
   describe('queues', () => queueCases(scene));
   describe('a partition', () => partitionCases(scene));
   describe('consumer groups', () => groupCases(scene));
+  describe('filtered groups and bulk actions', () => filteredCases(scene));
   describe('limits, pauses, repair and purge', () => flowControlCases(scene));
   describe('pools', () => poolCases(scene));
   describe('dead letters', () => deadLetterCases(scene));
@@ -86,8 +91,8 @@ function useCluster(size: number): () => Scene {
       cluster,
       queen: connect({ role: 'admin' }),
       connect,
-      open: (address, options) =>
-        visit(browser!, `${cluster.urls[0]}/${address}`, {
+      open: (address, options, nodeUrl = cluster.urls[0]) =>
+        visit(browser!, `${nodeUrl}/${address}`, {
           token: tokenOf({ role: 'admin' }),
           ...options,
         }),

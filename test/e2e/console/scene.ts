@@ -20,8 +20,8 @@ export interface Scene {
   readonly queen: Queen;
   /** A client with other claims. */
   connect(claims: object): Queen;
-  /** Opens the view `address` on node 1, signed in as an admin unless `options` has a token. */
-  open(address: string, options?: Visit): Promise<Page>;
+  /** Opens the view `address` on node 1 or at `nodeUrl`, signed in as an admin unless `options` has a token. */
+  open(address: string, options?: Visit, nodeUrl?: string): Promise<Page>;
 }
 
 /** A name that starts with `label`, and holds markup and characters that are special in a URL. */
@@ -70,6 +70,7 @@ export async function pushItems(scene: Scene, claims: object, items: object[]): 
 /** An admin's client for a tenant of its own, and a function that opens a view there. */
 export function inTenant(scene: Scene, tenant: string) {
   const claims = { role: 'admin', tenant };
-  const open = (address: string) => scene.open(address, { token: tokenOf(claims) });
+  const open = (address: string, nodeUrl?: string) =>
+    scene.open(address, { token: tokenOf(claims) }, nodeUrl);
   return { queen: scene.connect(claims), open };
 }

@@ -103,6 +103,14 @@ test('a timer that is fired early fires once, and a cancelled one never', async 
   expect(await queen.find.newest('q')).toHaveLength(1);
 });
 
+test('a timer whose message deduplication drops is not reported as fired', async () => {
+  const { run, queen } = await startCli();
+  await queen.timer('q').key('a').delay('1h').payload(1).schedule();
+  const [{ txn, partition }] = (await queen.timer('q').list()).rows;
+  await queen.queue('q').send(1, { partition, transactionId: txn });
+  expect((await run('timer fire q a -y')).out).toContain('pushed nothing');
+});
+
 test('a delayed message that is fired early is stored once, and still deduplicates', async () => {
   const { broker, queen } = await startCli();
   const sent = await queen.queue('q').send(1, { delay: '1m', transactionId: 't' });

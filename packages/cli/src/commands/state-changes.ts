@@ -118,7 +118,8 @@ export function addTimerChanges(timer: Command, context: CliContext): void {
           const result = await queen.timer(queue).key(key)[verb]();
           if (!result.ok)
             throw new CliError(`there is no timer "${key}" for ${queue}`, EXIT.NOTHING);
-          out.result(result, `${done} the timer "${key}".`);
+          const dropped = `Removed the timer "${key}", and pushed nothing: the partition already has a message with its transaction id.`;
+          out.result(result, 'duplicate' in result ? dropped : `${done} the timer "${key}".`);
         }),
       );
   }

@@ -2,7 +2,16 @@
 
 import { JsonText } from '@queen-ts/client';
 import { expect, test } from 'vitest';
-import { button, confirm, expectText, goTo, holdRequests, openDialog, rowsOf } from '../browser.ts';
+import {
+  button,
+  card,
+  confirm,
+  expectText,
+  goTo,
+  holdRequests,
+  openDialog,
+  rowsOf,
+} from '../browser.ts';
 import { at, inTenant, times, tokenOf } from '../scene.ts';
 import type { Scene } from '../scene.ts';
 
@@ -108,6 +117,11 @@ export function targetCases(scene: () => Scene): void {
     await queen.admin.deleteConsumerGroupForQueue('g', 'q');
     await expectText(page.getByRole('main'), 'This group does not exist');
     await refuses('Save', 'the group has been deleted');
+
+    await queen.queue('q').group('other').pop();
+    await goTo(page, `${at('queues', 'q', 'partitions', 'Default')}?group=g`);
+    await expectText(card(page, 'Delivery'), 'Group None yet');
+    expect(await button(page, 'Seek').count()).toBe(0);
 
     await goTo(page, at('dead-letters', 'q'));
     await rowsOf(page, 'Dead letters').getByRole('link').first().click();

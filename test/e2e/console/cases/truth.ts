@@ -46,13 +46,8 @@ export function truthCases(scene: () => Scene): void {
       .each()
       .consume((_, { waitFor }) => waitFor(children));
     await queen.ack(await queen.queue('pages').partition('page-0').pop(), 'failed');
-    await queen
-      .queue('pages')
-      .limit(11)
-      .each()
-      .consume(() => 1);
     const page = await open(`${at('jobs')}?job=${job.id}`);
-    await expectText(page.getByLabel('Pipeline'), /waiting \S+ pages \/ page-0/);
+    await expectText(page.getByLabel('Pipeline'), /Step 0 12 waiting waiting \S+ pages \/ page-0/);
     const [child] = (await queen.listJobs({ partition: 'page-0' })).rows;
     await queen.job(child!.id).cancel();
     await button(page.locator('dialog.drawer'), 'Retry job').click();
@@ -87,7 +82,8 @@ export function truthCases(scene: () => Scene): void {
     await confirm(await openDialog(page, 'Run now'), 'Push message', 'its message is in odd of q');
     // Of the elements in the top layer, only the newest is in front of the drawer.
     expect(await log.evaluate((it) => it.matches(':popover-open'))).toBe(true);
-    await expectText(page.locator('dialog.drawer'), 'Runs by hand 1');
+    await expectText(page.locator('dialog.drawer'), /Last run \d{4}-\S+ \S+ by hand/);
+    await expectText(rowsOf(page, 'Schedules'), /ago|now/);
   });
 
   test('opens and changes a partition and a timer that are named ..', async () => {

@@ -1,6 +1,6 @@
 // The limits of a group: the card that shows them, and the dialog that changes them.
 
-import type { FlowControl, RateLimit } from '@queen-ts/client';
+import type { FlowControl, PoolOverride, RateLimit } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -111,9 +111,10 @@ export function RateFields(props: {
 }
 
 /** A rate as its fields show it. */
-export function draftOf(rate: RateLimit | null): RateDraft {
-  if (rate === null) return { count: '', seconds: '', burst: '' };
-  const { count, perMs, burst = count } = rate;
+export function draftOf(rate: Required<PoolOverride>['rate']): RateDraft {
+  if (!rate) return { count: '', seconds: '', burst: '' };
+  const { count, perMs } = rate;
+  const burst = rate.burst ?? count;
   return {
     count: `${count}`,
     seconds: `${perMs / 1000}`,

@@ -161,7 +161,7 @@ function StuckPartitions({ group, queue }: GroupOnQueue): ReactNode {
       <Loaded query={stuck}>
         {({ partitions }) =>
           partitions.length === 0 ? (
-            <Empty title="Nothing is stuck">This group has completed every message.</Empty>
+            <Empty title="Nothing is stuck">This group has no pending message.</Empty>
           ) : (
             <Table
               label="Most stuck partitions"

@@ -89,16 +89,8 @@ function Question(props: Props & { readonly kind: Kind; readonly label: string }
 /** A job that has failed with others may have been opened by the retry of an earlier one. */
 async function retry(job: JobStatus, dependents: boolean): Promise<boolean> {
   const handle = bulkQueen.job(job.id);
-  if (job.failedWith === 'child' && hasOnlyLostChildren(await handle.status())) return false;
   if (await handle.retry({ dependents })) return true;
   return (job.failedWith ?? job.parent) !== undefined && (await handle.status()).state !== 'failed';
-}
-
-/** A parent whose children were cancelled or removed, and not failed, would fail again without running anything. */
-function hasOnlyLostChildren({ children }: JobStatus): boolean {
-  if (children === undefined) return false;
-  const { total, completed, failed, waiting, running } = children;
-  return failed === 0 && completed + waiting + running < total;
 }
 
 /** Retries go oldest first, which keeps their order. Cancels go newest first, so that no chosen job fails with its dependency. */
@@ -115,11 +107,7 @@ async function run(
   }
   const rest = `${plural(jobs.length - changed.length, 'job')} ${obstacle}.`;
   if (changed.length === 0) throw new Error(`Nothing was ${done.toLowerCase()}: ${rest}`);
-  const isDoomed = method === 'retry' && changed.some(({ children }) => children?.cancelled);
-  const warning = isDoomed
-    ? ' A cancelled child does not run again, so its parent will fail again.'
-    : '';
-  return `${done} ${nameOf(changed)}.${changed.length < jobs.length ? ` ${rest}` : ''}${warning}`;
+  return `${done} ${nameOf(changed)}.${changed.length < jobs.length ? ` ${rest}` : ''}`;
 }
 
 function nameOf(jobs: readonly JobStatus[]): string {

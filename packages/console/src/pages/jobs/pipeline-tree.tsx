@@ -1,6 +1,6 @@
-// A pipeline as a tree: each job with its steps, and each step with its children. In a step, what has failed or is open comes first.
+// A pipeline as a tree: each job with its steps, and each step with its children. In a step, what has failed, is retried or is open comes first.
 
-import type { JobPage, JobState, JobStatus } from '@queen-ts/client';
+import type { JobListOptions, JobPage, JobStatus } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -12,7 +12,13 @@ import { JobLink, State, Summary } from './job-values.tsx';
 
 const CHILDREN_SHOWN = 10;
 const CHILDREN_MAX = 1000;
-const SHOWN_FIRST = ['failed', 'cancelled', 'running', 'waiting'] as const;
+const SHOWN_FIRST: readonly JobListOptions[] = [
+  { state: 'failed' },
+  { state: 'cancelled' },
+  { retrying: true },
+  { state: 'running' },
+  { state: 'waiting' },
+];
 
 /** The whole pipeline that a job belongs to, opened down to that job and to the first failure. */
 export function PipelineTree({ job }: { readonly job: JobStatus }): ReactNode {
@@ -81,12 +87,12 @@ function Steps({ job, path }: Props): ReactNode {
   const query = useQuery({
     queryKey: ['job-children', job.id, limit],
     async queryFn() {
-      const list = (state?: JobState): Promise<JobPage> =>
-        queen.listJobs({ parent: job.id, state, limit });
+      const list = (filter?: JobListOptions): Promise<JobPage> =>
+        queen.listJobs({ ...filter, parent: job.id, limit });
       const newest = await list();
       // The newest children may hide those that need attention.
       const hidden = newest.nextAfter === null ? [] : await Promise.all(SHOWN_FIRST.map(list));
-      const first = SHOWN_FIRST.map((it) => newest.rows.filter(({ state }) => state === it));
+      const first = SHOWN_FIRST.map((it) => newest.rows.filter(({ state }) => state === it.state));
       return [...hidden, ...first.map((rows) => ({ rows, nextAfter: null })), newest];
     },
     placeholderData: keepPreviousData,

@@ -158,13 +158,19 @@ function Delivery({
   const { queue, group, partition, reason, pending, cap } = explanation;
   const { lastErrorStack } = explanation.failures;
   const [title, tone] = describeReason(reason);
+  // A seek would create a group that does not exist.
+  const hasGroup = groups.includes(group);
   const tools = groups.length > 0 && (
     <>
       <GroupChoice group={group} groups={groups} />
-      <PartitionPauseAction explanation={explanation} />
-      <Action label="Seek" needs="write">
-        <SeekDialog group={group} queue={queue} partition={partition} pending={pending} />
-      </Action>
+      {hasGroup && (
+        <>
+          <PartitionPauseAction explanation={explanation} />
+          <Action label="Seek" needs="write">
+            <SeekDialog group={group} queue={queue} partition={partition} pending={pending} />
+          </Action>
+        </>
+      )}
     </>
   );
   return (
@@ -175,7 +181,7 @@ function Delivery({
         </Notice>
         <RepairActions explanation={explanation} />
         <div className="columns narrow">
-          <Position explanation={explanation} hasGroup={groups.includes(group)} />
+          <Position explanation={explanation} hasGroup={hasGroup} />
           <Attempts explanation={explanation} />
         </div>
         {lastErrorStack && <Code text={withVisibleControls(lastErrorStack)} />}

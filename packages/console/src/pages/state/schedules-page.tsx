@@ -49,10 +49,10 @@ const COLUMNS: readonly Column<ScheduleRow>[] = [
     cell: (row) => <Count value={row.runs + (row.manualRuns ?? 0)} />,
   },
   {
-    header: 'Last scheduled run',
+    header: 'Last run',
     kind: 'number',
     isOptional: true,
-    cell: (row) => <RelativeTime value={row.lastRunAt} />,
+    cell: (row) => <RelativeTime value={lastRunOf(row)} />,
   },
   { header: 'Next run', kind: 'number', cell: (row) => <NextRun schedule={row} /> },
 ];
@@ -109,6 +109,13 @@ function When({ schedule }: { readonly schedule: ScheduleRow }): ReactNode {
       <code>{cron}</code> {timezone}
     </>
   );
+}
+
+/** The later of the last scheduled run and the last one by hand. */
+function lastRunOf({ lastRunAt, lastManualRunAt }: ScheduleRow): string | null {
+  return lastManualRunAt !== undefined && lastManualRunAt > (lastRunAt ?? '')
+    ? lastManualRunAt
+    : lastRunAt;
 }
 
 function NextRun({ schedule }: { readonly schedule: ScheduleRow }): ReactNode {
@@ -177,7 +184,14 @@ function ScheduleFacts({ schedule }: { readonly schedule: ScheduleDetail }): Rea
             <span className="muted">In your time zone</span>
           </>
         ),
-        'Last scheduled run': <Time value={schedule.lastRunAt} />,
+        'Last run': (
+          <>
+            <Time value={lastRunOf(schedule)} />
+            {lastRunOf(schedule) === schedule.lastManualRunAt && (
+              <span className="muted"> by hand</span>
+            )}
+          </>
+        ),
         'Runs by hand': schedule.manualRuns,
         'After an outage': AFTER_OUTAGE[schedule.missed],
         'Skipped while unfinished': schedule.skipped?.toString(),
