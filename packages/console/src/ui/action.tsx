@@ -87,6 +87,11 @@ export function Confirm(props: ConfirmProps): ReactNode {
   const { title, verb, isDestructive, isDisabled, typedName, run, children } = props;
   const [typed, setTyped] = useState('');
   const action = useRun(title, run);
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    // In a tall dialog, the error lies behind the buttons.
+    if (action.error) form.current?.scrollIntoView({ block: 'end' });
+  }, [action.error]);
   const { names = {} } = useShown();
   const named = Object.entries(names).flatMap(([label, name]) =>
     name ? [[label, <Text key={label}>{name}</Text>] as const] : [],
@@ -98,6 +103,7 @@ export function Confirm(props: ConfirmProps): ReactNode {
   return (
     <Dialog title={title} onClose={closeAction}>
       <form
+        ref={form}
         className="stack"
         onSubmit={(event) => {
           event.preventDefault();

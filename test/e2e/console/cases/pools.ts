@@ -1,7 +1,7 @@
 // Pools and their keys.
 
 import { expect, test } from 'vitest';
-import { button, confirm, expectText, link, openDialog, rowsOf, stat } from '../browser.ts';
+import { button, card, confirm, expectText, link, openDialog, rowsOf, stat } from '../browser.ts';
 import { at, hostile, times } from '../scene.ts';
 import type { Scene } from '../scene.ts';
 
@@ -40,6 +40,8 @@ export function poolCases(scene: () => Scene): void {
     expect((await queen.admin.getPoolKey(name, key)).pause).toBeNull();
 
     await page.getByLabel('Exact key').fill('idle');
+    await expectText(card(page, 'Keys'), 'Nothing uses this key');
+    await confirm(await openDialog(page, 'Pause'), 'Pause', 'Paused idle');
     await expectText(rowsOf(page, 'Keys'), /^idle 0 of 2/);
   });
 }

@@ -121,7 +121,7 @@ export function targetCases(scene: () => Scene): void {
     await queen.queue('q').group('other').pop();
     await goTo(page, `${at('queues', 'q', 'partitions', 'Default')}?group=g`);
     await expectText(card(page, 'Delivery'), 'Group None yet');
-    expect(await button(page, 'Seek').count()).toBe(0);
+    expect(await card(page, 'Delivery').getByRole('button').count()).toBe(0);
 
     await goTo(page, at('dead-letters', 'q'));
     await rowsOf(page, 'Dead letters').getByRole('link').first().click();

@@ -47,7 +47,10 @@ export function truthCases(scene: () => Scene): void {
       .consume((_, { waitFor }) => waitFor(children));
     await queen.ack(await queen.queue('pages').partition('page-0').pop(), 'failed');
     const page = await open(`${at('jobs')}?job=${job.id}`);
-    await expectText(page.getByLabel('Pipeline'), /Step 0 12 waiting waiting \S+ pages \/ page-0/);
+    await expectText(
+      page.getByLabel('Pipeline'),
+      /Step 0 12 waiting waiting \S+ pages \/ page-0 Waits for attempt 2/,
+    );
     const [child] = (await queen.listJobs({ partition: 'page-0' })).rows;
     await queen.job(child!.id).cancel();
     await button(page.locator('dialog.drawer'), 'Retry job').click();

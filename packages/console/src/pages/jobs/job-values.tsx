@@ -60,7 +60,7 @@ export function Progress({ job: { progress, state } }: Props): ReactNode {
 
 /** The one thing that matters most in the job's state. */
 export function Summary({ job }: Props): ReactNode {
-  const { state, waitingFor, error, result } = job;
+  const { state, waitingFor, error, result, attempts = 0, step = 0 } = job;
   if (waitingFor === 'delay')
     return (
       <span className="muted">
@@ -81,6 +81,9 @@ export function Summary({ job }: Props): ReactNode {
         <Text>{error}</Text>
       </span>
     );
+  // Each step that has ended took one attempt.
+  if (state === 'waiting' && attempts > step)
+    return <span className="toned warning">Waits for attempt {attempts + 1}</span>;
   return result === undefined ? <Progress job={job} /> : <JsonPreview value={result} />;
 }
 

@@ -120,7 +120,11 @@ function Partition({ queue, partition, rows }: Place & { rows: readonly GroupRow
             <Delivery explanation={explanation} groups={groups} />
             {filter !== undefined && (
               <Notice tone="info" title="This group is filtered">
-                It gets the messages below, which have offsets of their own: <Text>{filter}</Text>
+                It gets only the messages with{' '}
+                <code>
+                  <Text>{filter}</Text>
+                </code>
+                , which have offsets of their own.
               </Notice>
             )}
             <Messages explanation={explanation} />
@@ -158,7 +162,7 @@ function Delivery({
   const { queue, group, partition, reason, pending, cap } = explanation;
   const { lastErrorStack } = explanation.failures;
   const [title, tone] = describeReason(reason);
-  // A seek would create a group that does not exist.
+  // An action would create a group that does not exist.
   const hasGroup = groups.includes(group);
   const tools = groups.length > 0 && (
     <>
@@ -179,7 +183,7 @@ function Delivery({
         <Notice tone={cap ? 'warning' : tone} title={cap ? `${title}, at ${cap.name}` : title}>
           <Text>{withLocalTimes(explanation.explanation)}</Text>
         </Notice>
-        <RepairActions explanation={explanation} />
+        {hasGroup && <RepairActions explanation={explanation} />}
         <div className="columns narrow">
           <Position explanation={explanation} hasGroup={hasGroup} />
           <Attempts explanation={explanation} />

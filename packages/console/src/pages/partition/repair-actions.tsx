@@ -5,8 +5,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { queen } from '../../broker/client.ts';
-import { groupLabel } from '../../broker/group-names.ts';
-import { Action, Confirm, Subject } from '../../ui/action.tsx';
+import { Action, Confirm } from '../../ui/action.tsx';
 import { JsonPreview } from '../../ui/code.tsx';
 import { Field } from '../../ui/fields.tsx';
 import { readRecords } from './records.ts';
@@ -64,8 +63,7 @@ function RepairDialog({ explanation, action }: Props & Pick<RepairOptions, 'acti
   return (
     <Confirm title={label} verb={label} isDestructive={action === 'skip'} run={run}>
       <p>
-        For <Subject>{groupLabel(group)}</Subject>, the message at offset {offset} of{' '}
-        <Subject>{partition}</Subject> {effect}
+        The message at offset {offset} {effect}
         {inFlight > 0 && ' A worker that holds it loses it, but may still be working on it.'}
       </p>
       {head && <JsonPreview value={head.payload} />}
