@@ -1,3 +1,5 @@
+// What holds the keys of a pool back.
+
 import { expect, test } from 'vitest';
 import { engineEdge } from '../../testing/engine-edge.ts';
 
