@@ -20,12 +20,14 @@ import { fillSchedules, pushDelayed } from './schedule-steps.ts';
 import { fillTransactions } from './transaction-steps.ts';
 
 const [name = ''] = process.argv.slice(2);
-const driver = new EngineDriver({}, CLUSTER_VERSION_MAX - 1);
+const driver = new EngineDriver({ protections: ['jwt', 'tenant-claim'] }, CLUSTER_VERSION_MAX - 1);
 appendAcrossUpgrade();
 fillQueues();
 sharePartitions();
 noteDeliveries();
 completeBatches();
+overtakeMessages();
+driver.cycle(() => driver.engine.planProtections());
 fillSchedules(driver);
 controlFlow();
 fillPool();
@@ -101,6 +103,14 @@ function fillQueues(): void {
   driver.admin({ kind: 'maintenance', requests: 'pop', paused: true }, 'maintenance');
   driver.admin({ kind: 'maintenance', requests: 'pop', paused: false }, 'maintenance');
   driver.admin({ kind: 'declareEphemeral', queue: 'live', options: '{}' }, 'declareEphemeral');
+}
+
+/** The last message of a batch is acked first, and then one of the others. */
+function overtakeMessages(): void {
+  driver.push([0, 1, 2, 3].map((data) => ({ queue: 'parallel', data })));
+  const popped = driver.pop({ queue: 'parallel' });
+  const items = acksOf(popped, ['completed', 'failed', 'completed', 'completed']);
+  for (const position of [3, 1]) driver.ack([items[position]!]);
 }
 
 /** A group in pop mode: hand-outs that are settled, failed, or still out. */
