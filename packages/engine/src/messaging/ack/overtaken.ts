@@ -37,7 +37,11 @@ export function unnamedRanges(
   const offsets = isAscending(marks.offsets)
     ? marks.offsets
     : marks.offsets.toSorted((a, b) => a - b);
-  const ranges = without([{ from, toExclusive: offsets.at(-1)! }], offsets);
+  const logStart = state.partitions.logStart.get(cursors.index.partitionOf(cursorRow));
+  const ranges = without(
+    [{ from: Math.max(from, logStart), toExclusive: offsets.at(-1)! }],
+    offsets,
+  );
   return { leaseId: cursors.leaseId(cursorRow), ranges };
 }
 
