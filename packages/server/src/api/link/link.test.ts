@@ -1,3 +1,5 @@
+// The routes of a standby and of its source, on a test broker.
+
 import { expect, onTestFinished, test } from 'vitest';
 import { createTestBroker } from '../../test-broker.ts';
 
