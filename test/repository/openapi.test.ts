@@ -1,11 +1,21 @@
 // The files that `npm run openapi` writes and git keeps: the SDK's response types and the lists of queue options.
 
+import { Validator } from '@seriousme/openapi-schema-validator';
+import { Ajv2020 } from 'ajv/dist/2020.js';
 import { buildDocument } from '@queen-ts/server';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { generateFiles } from './openapi/generated-files.ts';
 import { Types } from './openapi/typescript.ts';
+
+it('the document is valid OpenAPI 3.1, and its schemas are valid JSON Schema', async () => {
+  const document = JSON.parse(JSON.stringify(buildDocument()));
+  expect(await new Validator().validate(document)).toEqual({ valid: true });
+  const ajv = new Ajv2020();
+  for (const [name, schema] of Object.entries(document.components.schemas))
+    expect.soft(ajv.validateSchema(schema) || ajv.errors, name).toBe(true);
+});
 
 it('the generated files are current: `npm run openapi` writes them', async () => {
   for (const [path, text] of await generateFiles()) {

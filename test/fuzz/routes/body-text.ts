@@ -117,7 +117,12 @@ class BodyWriter {
     if ('const' in schema) return JSON.stringify(schema['const']);
     if (Array.isArray(values)) return JSON.stringify(random.pick(values));
     if (depth > DEPTH_MAX) return 'null';
-    if (properties !== undefined) return this.#object(schema, properties as Schemas, depth);
+    if (properties !== undefined) {
+      // Each pattern is one other spelling of a field.
+      const others = Object.entries((schema['patternProperties'] ?? {}) as Schemas);
+      const spellings = Object.fromEntries(others.map(([name, it]) => [name.slice(1, -1), it]));
+      return this.#object(schema, { ...(properties as Schemas), ...spellings }, depth);
+    }
     if (items !== undefined) return this.#array(items as Schema, field, depth);
     return this.#scalar(schema, field);
   }

@@ -1996,6 +1996,8 @@ export type TraceRecord = {
   readonly worker: string | null;
   readonly names: readonly string[];
   readonly createdAt: string;
+  readonly worker_id: string | null;
+  readonly trace_names: readonly string[];
   readonly queue_name: string | null;
   readonly partition_name: string | null;
   readonly data: unknown;
@@ -4159,17 +4161,9 @@ type TraceBody = {
   readonly worker?: string | null | undefined;
   /** Default: a new UUID. */
   readonly traceId?: string | null | undefined;
-  readonly transaction_id?: string | null | undefined;
-  readonly partition_id?: string | null | undefined;
-  readonly trace_names?: readonly string[] | string | null | undefined;
   readonly names?: readonly string[] | string | null | undefined;
-  readonly event_type?: string | null | undefined;
   readonly type?: string | null | undefined;
-  readonly message_id?: string | null | undefined;
-  readonly consumer_group?: string | null | undefined;
-  readonly worker_id?: string | null | undefined;
   readonly workerId?: string | null | undefined;
-  readonly trace_id?: string | null | undefined;
 };
 
 type FetchBody = {
@@ -4531,38 +4525,28 @@ type QuotaBody = {
   /** Required, under this name or as `tenantId`. */
   readonly tenant?: string | undefined;
   readonly tenantId?: string | undefined;
-  readonly tenant_id?: string | undefined;
   /** `durable`, the default, `kv` or `streams`. */
   readonly kind?: string | null | undefined;
   /** False suspends the tenant, or its use of the kind. Default true. */
   readonly enabled?: boolean | null | undefined;
   /** Durable queues. Absent or null means unlimited. */
   readonly maxQueues?: number | null | undefined;
-  readonly max_queues?: number | null | undefined;
   /** Size of everything that the tenant stores; with `kv`, of KV rows alone. */
   readonly maxBytes?: number | null | undefined;
-  readonly max_bytes?: number | null | undefined;
   /** Messages stored per second in the whole cluster. */
   readonly maxMessagesPerSecond?: number | null | undefined;
-  readonly max_messages_per_second?: number | null | undefined;
   /** `kv`: KV rows and permits of locks. */
   readonly maxRows?: number | null | undefined;
-  readonly max_rows?: number | null | undefined;
   /** `kv`: pending timers. */
   readonly maxTimers?: number | null | undefined;
-  readonly max_timers?: number | null | undefined;
   /** `kv`: the longest delay of a timer. */
   readonly maxTimerHorizonSeconds?: number | null | undefined;
-  readonly max_timer_horizon_seconds?: number | null | undefined;
   /** `kv`: requests that read rows or locks. */
   readonly maxReadsPerSecond?: number | null | undefined;
-  readonly max_reads_per_second?: number | null | undefined;
   /** `kv`: requests that store a row, a permit or a timer. */
   readonly maxWritesPerSecond?: number | null | undefined;
-  readonly max_writes_per_second?: number | null | undefined;
   /** `streams`: registered queries. */
   readonly maxQueries?: number | null | undefined;
-  readonly max_queries?: number | null | undefined;
 };
 
 type TokenBody = {

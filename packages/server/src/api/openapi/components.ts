@@ -71,6 +71,25 @@ function forGenerators({ jsonSchema: schema }: { jsonSchema: z.core.JSONSchema.B
     schema.enum = [schema.const];
     delete schema.const;
   }
+  // A text that has one of several forms would become a class.
+  const forms = schema.anyOf?.map((it) => (it.const === '' ? '^$' : it.pattern));
+  if (forms?.includes(undefined) === false) {
+    Object.assign(schema, { type: 'string', pattern: forms.join('|') });
+    delete schema.anyOf;
+  }
+  const { properties = {} } = schema;
+  for (const [name, field] of Object.entries(properties)) {
+    // OpenAPI Generator has no type for it.
+    if (typeof field === 'object' && field.type === 'null') {
+      const { type: _type, ...rest } = field;
+      properties[name] = { ...rest, const: null };
+    }
+    // Generators would give `trace_id` and `traceId` the same member, so the second spelling becomes a pattern.
+    const camelCase = name.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+    if (camelCase === name || !(camelCase in properties)) continue;
+    (schema.patternProperties ??= {})[`^${name}$`] = field;
+    delete properties[name];
+  }
 }
 
 function uriOf(name: string): string {
