@@ -69,14 +69,15 @@ export async function showResults({
   params: { jobId: id },
   query: { from, step },
 }: Call<{ jobId: string }, Record<'from' | 'step', number | undefined>>): Promise<Rendered<never>> {
-  const { jobs, next, parent, continues } = await readState(
+  const { jobs, next, parent, showsState, continues } = await readState(
     edge,
     (view) => readDependencies(view, id, from, step),
     'leader',
   );
   const { opener } = edge.encryption;
   const errors = continues ? jobs.map((it) => errorOf(it, opener)) : undefined;
-  const carried = parent && openSecretBytes(parent, 'extra', opener)?.subarray(1, -1);
+  const carried =
+    parent && showsState ? openSecretBytes(parent, 'extra', opener)?.subarray(1, -1) : undefined;
   function* pieces(): Generator<string | Uint8Array> {
     yield '{"results":[';
     for (const [i, { job, hasFailed }] of jobs.entries()) {

@@ -229,7 +229,11 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     },
     errors: [...KEY_ERRORS, 'job_not_found', 'standby'],
     async handle({ edge, exchange, params: { jobId }, query: { wait, timeout, payload } }) {
-      if (wait) await awaitEnd(edge, exchange, [jobId], timeout);
+      if (wait) {
+        await awaitEnd(edge, exchange, [jobId], timeout);
+        // The next read takes room for the result again, and must not wait for its own.
+        edge.room?.release();
+      }
       const found = await readState(
         edge,
         (view) => readJob(view, jobId, payload),

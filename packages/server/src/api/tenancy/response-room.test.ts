@@ -164,3 +164,27 @@ test('a long poll holds no room while it waits', async () => {
   expect((await send(['POST', '/jobs/read', { ids, wait: true }])).status).toBe(200);
   expect(held).toEqual([0, 0]);
 });
+
+test('a wait for a job takes room for its result once', async () => {
+  const { send, textOf } = await startNode();
+  await textOf(['POST', '/jobs', { jobs: [{ id: 'j', queue: 'q', payload: 1 }] }]);
+  const [message] = JSON.parse(await textOf(['GET', '/pop/queue/q?wait=false'])).messages;
+  const { transactionId, partitionId, leaseId } = message;
+  await textOf([
+    'POST',
+    '/ack',
+    { transactionId, partitionId, leaseId, result: 'x'.repeat(2 ** 20) },
+  ]);
+  const parts = [];
+  const { take } = ResponseRoom.prototype;
+  let heldMax = 0;
+  const spy = vi.spyOn(ResponseRoom.prototype, 'take').mockImplementation(function (...input) {
+    const taken = take.apply(this, input);
+    parts.push(taken.part);
+    heldMax = Math.max(heldMax, parts.filter((it) => !it.isReleased).length);
+    return taken;
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect((await send(['GET', '/jobs/j?wait=true'])).status).toBe(200);
+  expect(heldMax).toBe(1);
+});

@@ -3,6 +3,7 @@
 import { BrokerError } from '@queen-ts/protocol';
 import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
+import { mayUseJob } from '../access.ts';
 import { awaitedBy, dependenciesOf } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
 import { JOB_FLAG, hasFlag, isPending, isResultLost } from '../records/record.ts';
@@ -25,6 +26,8 @@ interface Results {
   readonly jobs: AwaitedJob[];
   readonly next: number | undefined;
   readonly parent: Job | undefined;
+  /** Whether the caller may see the state that the step before has passed on. Only workers may. */
+  readonly showsState: boolean;
   readonly continues: boolean;
 }
 
@@ -59,7 +62,12 @@ export function* readDependencies(
   const parent = isParent ? withLoadedData(view.state, owner) : undefined;
   view.keep(isParent ? dataBytes(owner) : 0);
   const jobs: AwaitedJob[] = [];
-  const found = { jobs, parent, continues: isParent && isTolerant };
+  const found = {
+    jobs,
+    parent,
+    showsState: mayUseJob(view.scope, owner, 'consume'),
+    continues: isParent && isTolerant,
+  };
   let bytes = 0;
   for (const [other, serial] of list) {
     if (from !== undefined && bytes >= JOB_PAGE_BYTES)

@@ -29,9 +29,10 @@ export function followUp(
     producerSub,
   }: { readonly id: string; readonly item: JobItem; readonly producerSub: string | null },
 ): FollowUp {
-  const holders = [...submitter.jobsOfKey(item)].toSorted((a, b) => b.serial - a.serial);
+  // An older job would run this payload before those of the newer ones.
+  const newest = [...submitter.jobsOfKey(item)].toSorted((a, b) => b.serial - a.serial).slice(0, 1);
   const isSealed = item.sealing === SEALING.SEALED;
-  const job = holders.find(
+  const job = newest.find(
     (it) =>
       isHeldJob(it) &&
       (hasFlag(it, JOB_FLAG.TOLERANT) || !hasFlag(it, JOB_FLAG.DEPENDENT)) &&
@@ -53,7 +54,7 @@ export function followUp(
           jobTransactionId(job.id, job.group),
         )
       : item.payload;
-  if (job === undefined || payload === undefined) return { after: holders[0] };
+  if (job === undefined || payload === undefined) return { after: newest[0] };
   holdMessage(
     context,
     job,
