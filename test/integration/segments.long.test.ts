@@ -49,7 +49,8 @@ async function drain({ client }, queue, query) {
   const got = {};
   for (
     let batch;
-    (batch = await client.pop(queue, { autoAck: true, partitions: 0, wait: false, ...query }));
+    (batch = await client.pop(queue, { autoAck: true, partitions: 0, wait: false, ...query }))
+      ?.messages.length;
   ) {
     for (const { partition, data } of batch.messages) (got[partition] ??= []).push(data.n);
   }
@@ -206,4 +207,29 @@ test.for(['segments', 'the log'])('removed messages leave %s and later backups',
   await erased(broker);
   expect(await onDisk()).toEqual(['kept']);
   expect((await client.pop('kept')).messages[0].data).toBe(items[0].payload);
+});
+
+test("a new filtered group's copies are older than the segments, and are found before and after they move", async () => {
+  const broker = await launch();
+  const shape = { partitions: 3, rounds: 40 };
+  await fill(broker, 'q', shape);
+  await erased(broker);
+  const post = (path, body) =>
+    fetch(`${broker.url}/api/v1/consumer-groups/f/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+  await post('subscription', { queue: 'q', where: 'data.n >= 0', start: 'all' });
+  await eventually('the copies', async () => {
+    const [row] = await (await fetch(`${broker.url}/api/v1/consumer-groups?group=f`)).json();
+    return row.totalLag === 120;
+  });
+  const { messages } = await broker.client.popPartition('q', 'p0', { batch: 40, autoAck: true });
+  const query = { consumerGroup: 'f', batch: 7 };
+  expect(await drain(broker, 'q', query)).toEqual(filled(shape));
+  for (const prepare of [async () => {}, erased]) {
+    await prepare(broker);
+    await post('queues/q/partitions/p0/seek', { timestamp: messages[30].createdAt });
+    expect(await drain(broker, 'q', query)).toEqual([filled(shape)[0].slice(30)]);
+  }
 });
