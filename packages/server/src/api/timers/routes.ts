@@ -103,10 +103,10 @@ export const TIMERS_API = feature({ section: 'Timers', scope: 'tenant', schemas 
     openTo: 'clients',
     summary: 'Lists the pending timers of a queue by key, or counts them.',
     query: {
-      mode: parameter.withDefault(
-        'list',
-        parameter.filter('`list` or `count`. A count takes neither `after` nor `limit`.'),
-      ),
+      mode: parameter.withDefault('list', {
+        ...parameter.filter('`count` takes neither `after` nor `limit`.'),
+        schema: { type: 'string', enum: ['list', 'count'] },
+      }),
       prefix: parameter.text('Only timers whose key starts with it.'),
       ...PAGE,
     },
