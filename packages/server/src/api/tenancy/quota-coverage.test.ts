@@ -1,7 +1,7 @@
 // Walks the route list: whatever a request makes a node keep shows in its tenant's usage, and a tenant that is suspended
 // or has no bytes left can add nothing but the progress of its consumers.
 
-import { dump } from '@queen-ts/engine/testing';
+import { dump, Overtaken } from '@queen-ts/engine/testing';
 import { describe, expect, test } from 'vitest';
 import { CALLER_CONFIG, senderOf } from '../../testing/callers.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
@@ -68,7 +68,8 @@ function checkpointBytes({ engine }) {
   let bytes = 0;
   for (const piece of frozen.pieces()) bytes += piece.length;
   frozen.release();
-  return bytes;
+  // These rows have one limit for the node. Counted, they would use up the quota of workers that ack only the last message.
+  return bytes - engine.state.feature(Overtaken).table.usedBytes;
 }
 
 /** These bytes are in the log. A redrive frees them, which says nothing about what it adds to the checkpoint. */
