@@ -216,7 +216,7 @@ export { completed, EngineView, RESULT_ROW_BYTES } from './state/view.ts';
 export type { PageFilter, Read } from './state/view.ts';
 export { readBackupFilter } from './store/backup-filter.ts';
 export { collectRows } from './store/entry-rows.ts';
-export { queueOfSeries, rowTestFor } from './store/retained.ts';
+export { queueOfSeries, releasesOf, rowTestFor } from './store/retained.ts';
 export { salvageState } from './store/salvage/salvage.ts';
 export type { Loss } from './store/salvage/survey.ts';
 export type { DedupMemory } from './tables/dedup-index.ts';

@@ -116,8 +116,8 @@ export interface EntryHead {
 
 /** Tells what one engine's state refers to. Dead data stays dead, so the state may advance between calls. */
 export interface Judge {
-  /** Grows whenever data dies. */
-  readonly releases: number;
+  /** Its value when the judge was made. It grows when data of a family dies. It may wait until a 64th of its rows have died. */
+  releasesOf(family: number): number;
   /** Adds a row for each live piece of an entry, in steps. Returns whether it left any piece out. */
   collect(entry: EntryHead, rows: RowList): Generator<undefined, boolean>;
   /** Builds, in steps, the test for the rows of a family. Undefined if they are all dead. */

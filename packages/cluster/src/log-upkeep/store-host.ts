@@ -1,7 +1,7 @@
 // What the message store's background work gets from its node: the state's judgement of stored data, and checkpoints.
 
 import type { Clock, Judge, Pacer, StoreHost } from '@queen-ts/base';
-import { collectRows, queueOfSeries, rowTestFor } from '@queen-ts/engine';
+import { collectRows, queueOfSeries, releasesOf, rowTestFor } from '@queen-ts/engine';
 import type { CheckpointStore, RaftNode } from '@queen-ts/raft';
 import type { ReportInternalError } from '../node/internal-errors.ts';
 import type { Lifecycle } from '../node/lifecycle.ts';
@@ -63,7 +63,7 @@ function judgeOf({ replica, lifecycle }: StoreHostParts, committedIndex: () => n
   const { engine } = replica;
   const { state } = engine;
   return {
-    releases: state.releases,
+    releasesOf: releasesOf(state),
     collect: (entry, rows) => collectRows(state, entry, rows),
     testFor: (family) => rowTestFor(state, family),
     async settle() {

@@ -144,6 +144,8 @@ export class State {
    * to purge from the log.
    */
   releases = 0;
+  /** How many of them were records of timers, jobs or Kafka transactions. */
+  recordReleases = 0;
   /** Bytes of the blocks and timer records that were released since this state was loaded; not replicated. */
   releasedBytes = 0;
   /** The partitions that open Kafka transactions may create; not replicated. */
@@ -239,5 +241,12 @@ export class State {
   queueOf(partitionRow: number): QueueState | undefined {
     const queue = this.queues.get(this.partitions.queue.get(partitionRow));
     return queue === undefined || queue.isDeleted ? undefined : queue;
+  }
+
+  /** Marks such a record as no longer needed, so that it can be purged from the log. */
+  releaseRecord(bytes: number): void {
+    this.releases += 1;
+    this.recordReleases += 1;
+    this.releasedBytes += bytes;
   }
 }

@@ -73,6 +73,20 @@ function laneOfSeries(series: number): LaneId {
   return { queue: Math.floor(number / partitionsMax), lane: number % partitionsMax };
 }
 
+/** See `Judge.releasesOf`. A test of records walks all of them, so it is worth it only after a share has died. */
+export function releasesOf(state: State): (family: number) => number {
+  const { releases, recordReleases } = state;
+  const step = 2 ** Math.floor(Math.log2(Math.max(1, recordCount(state) / 64)));
+  const ofRecords = recordReleases - (recordReleases % step);
+  return (family) => (family === FAMILY.TIMERS ? ofRecords : releases);
+}
+
+/** The timers, staged batches and data of jobs in the log, at most. */
+function recordCount(state: State): number {
+  const staged = state.feature(KafkaTransactions).table;
+  return state.feature(Timers).table.count + staged.count + state.feature(Jobs).loggedCount;
+}
+
 /** See `Judge.testFor`. */
 export function* rowTestFor(state: State, family: number): Read<IsLive | undefined> {
   const lastIndex = state.closedIndex;
@@ -183,7 +197,7 @@ function* copyTimers(state: State): Read<Retained['hasTimer']> {
   const lastIndex = state.closedIndex;
   const staged = state.feature(KafkaTransactions).table;
   const jobs = state.feature(Jobs);
-  const addresses = new NumberMap(table.count + staged.count + jobs.loggedCount);
+  const addresses = new NumberMap(recordCount(state));
   // Entries 2^26 apart share their keys, which at worst keeps a dead record until the other one has fired.
   const keyOf = (index: number, start: number): number => (index % 2 ** 26) * 2 ** 27 + start + 1;
   let after: Uint8Array | undefined;

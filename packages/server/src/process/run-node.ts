@@ -15,6 +15,7 @@ import { standardOutputSink } from '../logging/log-sink.ts';
 import type { LogSink } from '../logging/log-sink.ts';
 import { createLog } from '../logging/log.ts';
 import { refusalText } from '../system/refusal.ts';
+import { returnSpareMemory } from '../system/spare-memory.ts';
 import { tuneHttpThread, tuneRuntime } from '../system/tune-runtime.ts';
 import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
@@ -46,6 +47,7 @@ export async function runNode(stop: StopSignals): Promise<void> {
   }
   if (node === undefined) return ended(log, sink);
   isRunning = true;
+  returnSpareMemory();
   announce(node, config, log);
   // The `queen-ts` launcher subscribes to this (scripts/launcher-link.mjs).
   channel('queen-ts:ready').publish({ url: localUrl(node) });

@@ -38,17 +38,7 @@ export function bufferCollector(
   allowedBytes: () => number,
   hasRoom: (intervalMs: number) => boolean = () => false,
 ): () => void {
-  setFlagsFromString('--expose-gc');
-  // Between two turns, short-lived classes have no instance. V8 would drop their maps, and all code optimised for them.
-  // A collection that is not incremental drops many of them despite the flag.
-  setFlagsFromString('--retain-maps-for-n-gc=256');
-  const gc = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
-  const bytesAfter = (...options: Parameters<typeof gc>): number => {
-    gc(...options);
-    // Buffers are freed in the background, and counted as such when the next collection begins.
-    gc({ type: 'minor' });
-    return getHeapStatistics().external_memory;
-  };
+  const gc = exposeGc();
   const startMarking = (): void => {
     // Node has no call for this. With the flag, V8 starts to mark after a minor collection.
     setFlagsFromString('--stress-incremental-marking');
@@ -61,14 +51,36 @@ export function bufferCollector(
     const [bytes, growthBytes] = [getHeapStatistics().external_memory, allowedBytes()];
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes - leastBytes < growthBytes) return;
-    const survivingBytes = bytesAfter({ type: 'minor' });
+    const survivingBytes = bytesAfter(gc, { type: 'minor' });
     if (survivingBytes - leastBytes < SURVIVING_SHARE * growthBytes) return;
     if (hasRoom(performance.now() - collectedMs)) {
       startMarking();
       leastBytes = survivingBytes;
-    } else leastBytes = bytesAfter();
+    } else leastBytes = bytesAfter(gc);
     collectedMs = performance.now();
   };
+}
+
+/** Collects all garbage of this thread, which stops it for 25 ms or more. */
+export function collectAll(): void {
+  bytesAfter(exposeGc());
+}
+
+type Gc = (options?: { type: 'minor' }) => void;
+
+function exposeGc(): Gc {
+  setFlagsFromString('--expose-gc');
+  // Between two turns, short-lived classes have no instance. V8 would drop their maps, and all code optimised for them.
+  // A collection that is not incremental drops many of them despite the flag.
+  setFlagsFromString('--retain-maps-for-n-gc=256');
+  return runInNewContext('gc') as Gc;
+}
+
+function bytesAfter(gc: Gc, ...options: Parameters<Gc>): number {
+  gc(...options);
+  // Buffers are freed in the background, and counted as such when the next collection begins.
+  gc({ type: 'minor' });
+  return getHeapStatistics().external_memory;
 }
 
 /** Collects on this thread whenever the process is near its memory limit. */
@@ -92,7 +104,7 @@ export function collectNearLimit(limitBytes: number): void {
 }
 
 /** The resident size without mapped files, which the kernel can reclaim. Infinity if it cannot be read. */
-function anonymousBytes(): number {
+export function anonymousBytes(): number {
   try {
     return (
       1024 *

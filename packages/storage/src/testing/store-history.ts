@@ -82,8 +82,9 @@ export class StoreHistory {
     const { pieces } = this;
     const twins = this.#twins;
     const isLive = ({ diesAt }: Piece): boolean => stateIndex() < diesAt;
+    const releases = pieces.filter((piece) => !isLive(piece)).length;
     return {
-      releases: pieces.filter((piece) => !isLive(piece)).length,
+      releasesOf: () => releases,
       *collect({ index }, rows) {
         const own = pieces.filter((piece) => piece.index === index);
         for (const piece of own.filter(isLive)) {

@@ -72,9 +72,7 @@ export class KafkaTransactions {
     if (isOfKind(key, ROW.LANE)) this.reservations.count(key, recordCountOf(row), 0);
     this.table.delete(key);
     this.#count(key, this.table.usedBytes - before, batch);
-    if (batch === undefined) return;
-    this.#state.releases += 1;
-    this.#state.releasedBytes += batch.recordSize;
+    if (batch !== undefined) this.#state.releaseRecord(batch.recordSize);
   }
 
   /** Appends a page of a checkpoint. */

@@ -1,12 +1,13 @@
 // Covers what the HTTP tests of timers cannot see: entries, checkpoints, purging, step sizes and
 // node limits.
 
-import { encodeUtf8 } from '@queen-ts/base';
+import { encodeUtf8, FAMILY } from '@queen-ts/base';
 import { EFFECT, EntryHeadReader, nextStep, SEALING, singleEffects } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../../engine-restorer.ts';
 import { liveRanges } from '../../testing/live-ranges.ts';
 import { dump, EngineDriver } from '../../testing.ts';
+import { releasesOf } from '../../store/retained.ts';
 import { Timers } from './state.ts';
 
 const schedule = (timerKey, fields = {}) => ({
@@ -142,4 +143,25 @@ test('a tenant loses its timers in bounded steps', () => {
     command = nextStep(command, driver.plan(command));
   }
   expect(left).toEqual([16, 6, 1]);
+});
+
+test("the message store hears of timers' releases in steps of about a 64th, and of no others", () => {
+  const driver = new EngineDriver();
+  const releases = () => releasesOf(driver.engine.state)(FAMILY.TIMERS);
+  const cancelSome = (from, to) =>
+    write(
+      driver,
+      many(to)
+        .slice(from)
+        .map((it) => cancel(it.timerKey)),
+    );
+  write(driver, many(600));
+  driver.push({ queue: 'other' });
+  driver.deleteQueue('other');
+  cancelSome(0, 7);
+  expect(releases()).toBe(0);
+  cancelSome(7, 8);
+  expect(releases()).toBe(8);
+  cancelSome(8, 599);
+  expect(releases()).toBe(599);
 });

@@ -42,19 +42,14 @@ export const TIMERS: EngineFeature = {
 
 function applyPut(state: State, effect: EffectOf<'timerPut'>): void {
   const old = state.feature(Timers).put(effect);
-  if (old !== undefined && !isSameRecord(old, effect)) release(state, old);
+  if (old !== undefined && !isSameRecord(old, effect))
+    state.releaseRecord(old.headSize + old.payloadSize);
 }
 
 function applyDelete(state: State, { key }: EffectOf<'timerDelete'>): void {
   const old = state.feature(Timers).delete(key);
   assert(old !== undefined, 'a timer that is not pending is removed');
-  release(state, old);
-}
-
-/** Marks a timer's record as no longer needed, so that it can be purged from the log. */
-function release(state: State, { headSize, payloadSize }: TimerRow): void {
-  state.releases += 1;
-  state.releasedBytes += headSize + payloadSize;
+  state.releaseRecord(old.headSize + old.payloadSize);
 }
 
 function liveRecord(state: State, effect: EffectOf<'timerPut'>, entryIndex: number): LiveRange[] {

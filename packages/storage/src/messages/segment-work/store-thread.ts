@@ -166,11 +166,12 @@ function errorOf({ message, storage }: NonNullable<Reply['error']>): Error {
 /**
  * The thread's side: serves the calls that arrive on `port`.
  * @param wrap lets a benchmark replace the log's records.
+ * @returns a function that lets go of the buffer that moves reuse.
  */
 export function serveStore(
   port: MessagePort,
   wrap = (it: SourceRecords): SourceRecords => it,
-): void {
+): () => void {
   const jobs = new Map<number, Generator<unknown>>();
   const spare: JobInputs['spare'] = { bytes: new Uint8Array(0) };
   let opened: Promise<LogLevel> | undefined;
@@ -213,6 +214,7 @@ export function serveStore(
         port.postMessage([id, reply]);
       });
   });
+  return () => void (spare.bytes = new Uint8Array(0));
 }
 
 /** Runs steps until the reply is full or the time is over. */

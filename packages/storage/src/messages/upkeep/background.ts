@@ -3,6 +3,7 @@
 import type { StoreHost, TaskName } from '@queen-ts/base';
 
 import { StorageError } from '../../errors.ts';
+import type { Segment } from '../format/manifest.ts';
 import type { Pace } from '../segment-work/runner.ts';
 import type { StoreParts } from '../parts.ts';
 import { BadWrite } from '../repair/damage.ts';
@@ -17,6 +18,8 @@ export class Background {
   readonly parts: StoreParts;
   /** Whether somebody waits for the store, so that its tasks neither rest nor wait for this member's turn. */
   isUrgent = (): boolean => false;
+  /** For a segment that a move has written, the releases of its family when all its rows were live. */
+  readonly liveAt = new WeakMap<Segment, number>();
   readonly #tasks = new Set<Promise<void>>();
   readonly #sleepers = new Set<() => void>();
   #isStopped = false;

@@ -88,16 +88,17 @@ export class Compactor {
     const found: Selection[] = [];
     // A covered segment that still waits has found no room for its rewrite. It may need less by now, or none.
     for (const [segment, { index, releases }] of this.#pending)
-      if (index <= host.coveredIndex() && releases !== judge.releases)
+      if (index <= host.coveredIndex() && releases !== judge.releasesOf(segment.family))
         this.#pending.delete(segment);
     let room = PENDING_MAX - this.#pending.size;
-    for (const segment of this.#candidates(judge.releases)) {
+    for (const segment of this.#candidates(judge)) {
       const { family } = segment;
       if (!tests.has(family))
         tests.set(family, await this.#background.paced(judge.testFor(family)));
       const isLive = tests.get(family);
       const isDue =
-        this.toErase.has(segment) || (await this.#isWorthwhile(segment, isLive, judge.releases));
+        this.toErase.has(segment) ||
+        (await this.#isWorthwhile(segment, isLive, judge.releasesOf(family)));
       if (!isDue || (room <= 0 && this.#estimates.get(segment)?.deadShare !== 1)) continue;
       const selection = await select(parts.files, segment, isLive, check);
       if (selection.keptRows === segment.rowCount) found.push(selectAll(segment));
@@ -113,14 +114,14 @@ export class Compactor {
         this.toErase.delete(segment);
         continue;
       }
-      this.#pending.set(segment, { selection, index, releases: judge.releases });
+      this.#pending.set(segment, { selection, index, releases: judge.releasesOf(segment.family) });
       const isUrgent = this.toErase.has(segment) || host.isDiskFull();
       host.cover(index, isUrgent ? Infinity : segment.fileBytes - fileBytesOf(selection));
     }
   }
 
   /** The segments whose dead share may have changed or is large enough, least recently sampled first. */
-  #candidates(releases: number): Segment[] {
+  #candidates(judge: Judge): Segment[] {
     const sampledUs = (segment: Segment): number => {
       const estimate = this.#estimates.get(segment);
       return estimate === undefined || estimate.isDying || this.toErase.has(segment)
@@ -130,6 +131,9 @@ export class Compactor {
     return this.#background.parts.catalog.manifest.segments
       .filter((segment) => {
         if (this.#pending.has(segment) || this.#isDamaged(segment)) return false;
+        const releases = judge.releasesOf(segment.family);
+        const isAllLive = this.#background.liveAt.get(segment) === releases;
+        if (isAllLive && !this.toErase.has(segment)) return false;
         const estimate = this.#estimates.get(segment);
         return (
           sampledUs(segment) === 0 ||

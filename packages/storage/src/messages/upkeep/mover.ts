@@ -137,7 +137,7 @@ export class Mover {
     );
     // After a restart, the state may be older than the one that judged the move before.
     const earlierIndex = catalog.manifest.uncovered.at(-1)?.judgedIndex ?? 0;
-    await this.#store(batch, Math.max(judgedIndex, earlierIndex), pace);
+    await this.#store(batch, judge, Math.max(judgedIndex, earlierIndex), pace);
     this.#waitingBytes = Math.max(0, this.#waitingBytes! - batch.sizeBytes);
     if (batch.lastIndex <= Math.max(this.#agedIndex, log.startIndex()))
       this.#requestCheckpoints(duplicateBytes + batch.sizeBytes);
@@ -283,6 +283,7 @@ export class Mover {
 
   async #store(
     { rows, ends, terms, lastIndex, hasDead }: Batch,
+    judge: Judge,
     judgedIndex: number,
     pace: Pace,
   ): Promise<void> {
@@ -298,6 +299,7 @@ export class Mover {
             (file) => jobs.run('build', options, pace, file),
             pace,
           );
+    for (const segment of added) background.liveAt.set(segment, judge.releasesOf(segment.family));
     // The archive of an older release may hold heads that a purge has rewritten, which differ between members.
     const marks = ends
       .filter(({ index }) => index > catalog.manifest.convertIndex)

@@ -266,7 +266,7 @@ export class Jobs {
       const job = this.get(lastNumber(key));
       if (job !== undefined) this.lists.tallyOf(job)!.bytes += sign * sizeOf(row);
       this.#countLogged(tenant, sizeInLog(value), sign);
-      if (sign < 0) this.#release(sizeInLog(value));
+      if (sign < 0) this.#state.releaseRecord(sizeInLog(value));
     } else if (kind === SIDE.ENDED) {
       const serial = lastNumber(key);
       if (sign < 0) this.turns.clearEnded(tenant, serial);
@@ -310,7 +310,8 @@ export class Jobs {
     this.#countLogged(charged, oldBytes, -1);
     this.#countLogged(charged, job ? loggedBytes(job) : 0, 1);
     if (oldBytes > 0)
-      for (const it of DATA_FIELDS) if (old![it] !== job?.[it]) this.#release(sizeInLog(old![it]));
+      for (const it of DATA_FIELDS)
+        if (old![it] !== job?.[it]) this.#state.releaseRecord(sizeInLog(old![it]));
     const growth =
       rowBytes === undefined
         ? this.#budget.usedBytes - bytesBefore
@@ -322,11 +323,6 @@ export class Jobs {
     if (bytes === 0) return;
     this.loggedCount += sign;
     if (tenant !== undefined) addTo(this.loggedBytes, tenant, sign * bytes);
-  }
-
-  #release(bytes: number): void {
-    this.#state.releases += 1;
-    this.#state.releasedBytes += bytes;
   }
 
   /** Its held message, and its lists of dependencies and children. */
