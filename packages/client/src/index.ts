@@ -20,7 +20,7 @@ export { Queen } from './queen.ts';
 export { QUEUE_DEFAULTS } from './queue/queue-options.ts';
 export { CONFLATION_UNSUPPORTED, EPHEMERAL_UNSUPPORTED } from './errors.ts';
 
-export type { AdminBody, BackupOptions, QueueDepth, SeekTarget } from './admin/admin.ts';
+export type { BackupOptions, QueueDepth, SeekTarget } from './admin/admin.ts';
 export type { ClusterAdmin } from './admin/cluster-admin.ts';
 export type { WorkerEvents } from './consume/events.ts';
 export type {
@@ -61,6 +61,7 @@ export type {
 export type { Find, FindOptions, FindResult, FoundMessage } from './admin/find.ts';
 export type { GroupMode, ModeChange } from './queue/group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
+export type { BodyOf, QueryOf, ResponseOf, Route } from './http/routes.ts';
 export type { JobState, JobStatus } from './features/jobs/status.ts';
 export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
 export type {
@@ -89,6 +90,8 @@ export type { LockLoss } from './features/locks/tenure.ts';
 export type { Logger } from './core/log.ts';
 export type {
   Completeness,
+  PartitionPage,
+  PartitionQuery,
   QueueSelection,
   QueueStats,
   TimeRange,
@@ -100,7 +103,6 @@ export type { Grant, KeyPolicy } from './features/keys.ts';
 export { watch } from './features/watch.ts';
 export type { WatchEvent, WatchOptions, WatchTarget } from './features/watch.ts';
 export type { ChangedPartitions, FetchedPartition, FetchOptions } from './admin/partition-reads.ts';
-export type { PartitionPage, PartitionQuery } from './admin/partition-status.ts';
 export type {
   PrioritizedMessage,
   QueuePriorities,

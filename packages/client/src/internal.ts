@@ -29,16 +29,4 @@ export { QUEUE_OPTION_ROWS } from './queue/option-table.ts';
 export type { QueueOptionRow } from './queue/option-table.ts';
 export { retriesFor } from './queue/queue-options.ts';
 export { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue/queue-defaults.ts';
-export type {
-  EphemeralDepth,
-  EphemeralQueueList,
-  EphemeralReset,
-  GroupRow,
-  Health,
-  MessageDetail,
-  Overview,
-  PartitionRows,
-  QueueDetail,
-  QueueList,
-  QueueRow,
-} from './admin/responses.ts';
+export type { GroupRow, QueueDetail, QueueList, QueueRow } from './admin/monitoring-types.ts';

@@ -1,7 +1,6 @@
 // The client: the way to queues, acks, transactions and administration, and their shutdown.
 
 import { Admin } from './admin/admin.ts';
-import type { AdminBody } from './admin/admin.ts';
 import { ClusterAdmin } from './admin/cluster-admin.ts';
 import { DeadLetters } from './admin/dead-letter-admin.ts';
 import { Find } from './admin/find.ts';
@@ -46,7 +45,7 @@ import { Schedules } from './features/schedules.ts';
 import { StreamAdmin } from './features/stream/stream-admin.ts';
 import { TimerBuilder } from './features/timers.ts';
 import { Transaction } from './features/transaction.ts';
-import { api, queryString } from './http/paths.ts';
+import type { ResponseOf } from './http/routes.ts';
 import { bound, knownKeys, listOf, nonEmpty, timestamp } from './input/arguments.ts';
 import { refuseIgnored } from './input/ignored-input.ts';
 import { refuseExtra, refusePartOfGroup } from './input/narrowing.ts';
@@ -282,10 +281,12 @@ export class Queen implements AsyncDisposable {
     group: string,
     deleteMetadata = true,
     ...extra: never[]
-  ): Promise<AdminBody> {
+  ): Promise<ResponseOf<'DELETE /api/v1/consumer-groups/:group'>> {
     refusePartOfGroup('deleteConsumerGroup()', [deleteMetadata, ...extra]);
-    const path = api`/consumer-groups/${group}` + queryString({ deleteMetadata });
-    return this.#parts.connection.http.write('DELETE', path);
+    return this.#parts.connection.http.call('DELETE /api/v1/consumer-groups/:group', {
+      params: { group },
+      query: { deleteMetadata },
+    });
   }
 
   /** Sets the time at which a group starts in partitions that it has not read yet. */
@@ -293,15 +294,15 @@ export class Queen implements AsyncDisposable {
     group: string,
     time: string | Date,
     ...extra: never[]
-  ): Promise<AdminBody> {
+  ): Promise<ResponseOf<'POST /api/v1/consumer-groups/:group/subscription'>> {
     refuseExtra(
       'updateConsumerGroupTimestamp()',
       extra,
       'for one queue, use admin.seekConsumerGroup(group, queue, { timestamp })',
     );
-    const path = api`/consumer-groups/${group}/subscription`;
-    return this.#parts.connection.http.write('POST', path, {
-      subscriptionTimestamp: timestamp(time),
+    return this.#parts.connection.http.call('POST /api/v1/consumer-groups/:group/subscription', {
+      params: { group },
+      body: { subscriptionTimestamp: timestamp(time) },
     });
   }
 

@@ -4,12 +4,10 @@
 export interface ResponseType {
   /** A JSON pointer below `components.schemas`. Default: the name of the type. */
   readonly schema?: string;
-  /** Fields that the type lacks. A released type cannot gain a required field: programs construct its values in tests. */
+  /** Fields that the type lacks, because they only repeat another or hold a constant for Queen MQ's clients. */
   readonly omit?: readonly string[];
-  /** Fields that were released as optional. */
+  /** A released type cannot gain a required field: programs construct its values in tests. */
   readonly optional?: readonly string[];
-  /** Fields that are present with the query parameters that our callers send. */
-  readonly required?: readonly string[];
   /** Fields that were released as `Record<string, unknown>`. */
   readonly untyped?: readonly string[];
   /** `fields` makes every field read-only, and `arrays` every array. */
@@ -32,14 +30,13 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   ClusterMember: {
     ...READONLY_INTERFACE,
     schema: 'Membership/properties/members/items',
-    omit: ['matched', 'supportedVersion'],
-    optional: ['lastAckMs'],
+    optional: ['lastAckMs', 'matched', 'supportedVersion'],
   },
   ClusterMembers: { schema: 'MemberFactsList' },
   ConfiguredQueue: {
     ...READONLY_INTERFACE,
     schema: 'ConfigureAnswer',
-    omit: ['queueId', 'partitionId', 'storage'],
+    optional: ['queueId', 'partitionId', 'storage'],
   },
   ConsumerList: {},
   DlqSignatures: {},
@@ -64,8 +61,8 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   MemberFacts: { optional: ['identityRefused', 'clusterClockOffsetMs', 'internalErrors'] },
   Membership: {
     ...READONLY_INTERFACE,
-    optional: ['nodeId'],
-    omit: [
+    optional: [
+      'nodeId',
       'viewAgeMs',
       'clusterVersion',
       'joint',
@@ -81,7 +78,7 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   ModeState: {
     ...READONLY_INTERFACE,
     schema: 'ModeAnswer',
-    omit: [
+    optional: [
       'success',
       'drainTimedOutAt',
       'inFlight.holes',
@@ -111,7 +108,7 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   QueueRates: {},
   QueueStatus: {
     untyped: ['queue.config'],
-    omit: [
+    optional: [
       'partitions.createdAt',
       'partitions.stats',
       'partitions.cursor',
@@ -129,7 +126,7 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   StateSwitches: {
     ...INTERFACE,
     schema: 'Switches',
-    omit: ['quotaTenants', 'quotaAgeMs', 'quotaHot'],
+    optional: ['quotaTenants', 'quotaAgeMs', 'quotaHot'],
   },
   StatusAnalytics: {},
   StatusSummary: {
@@ -157,7 +154,7 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   TraceRecord: {
     ...IMMUTABLE,
     schema: 'TraceEvent',
-    omit: ['message_payload'],
+    optional: ['message_payload'],
   },
   WaitReason: { schema: 'GroupPartition/properties/reason' },
   WorkerMetrics: { omit: ['timeSeries.dbErrors', 'summary.totalDbErrors'] },
@@ -171,36 +168,22 @@ const PARTS: Readonly<Record<string, ResponseType>> = {
   ChangedPartition: {
     schema: 'ChangedAnswer/properties/entries/items/anyOf/0/properties/partitions/items',
   },
-  DeadLetterFields: { schema: 'DeadLetter', omit: ['data', 'payload'] },
+  DeadLetterFields: { schema: 'DeadLetter', optional: ['payload'] },
   FetchedRecordFields: {
     schema: 'FetchAnswer/properties/entries/items/properties/records/items',
-    omit: ['payload'],
   },
   FoundMessageFields: {
     schema: 'MessageRow',
-    omit: ['data', 'payload', 'txnHash', 'segment', 'queueStatus', 'queuePriority'],
+    optional: ['payload', 'txnHash', 'segment', 'queueStatus', 'queuePriority'],
   },
   GaugeRange: {},
-  KvRowFields: { schema: 'KvRow', omit: ['value'] },
+  KvRowFields: { schema: 'KvRow' },
   Pause: {},
+  ListedGroup: { schema: 'GroupRow' },
+  ListedQueue: { schema: 'QueueRow' },
+  ListedQueues: { schema: 'QueueListing/anyOf/0' },
   WorkerRow: { omit: ['freeSlots', 'dbConnections', 'jobQueueSize'] },
 };
 
-/** Responses that the SDK returns untyped, for the console and the command line. */
-const INTERNAL: Readonly<Record<string, ResponseType>> = {
-  EphemeralDepth: {},
-  EphemeralQueueList: {},
-  EphemeralReset: { schema: 'EphemeralResetAnswer' },
-  GroupRow: { required: ['totals'] },
-  Health: { omit: ['raft'] },
-  TenantList: { schema: 'TenantListAnswer' },
-  MessageDetail: {},
-  Overview: {},
-  PartitionRows: { schema: 'PartitionPage', omit: ['queue', 'partitionCount'] },
-  QueueDetail: { omit: ['partitions'] },
-  QueueList: { schema: 'QueueListing/anyOf/0', required: ['total'] },
-  QueueRow: { required: ['lagSeconds', 'groups'] },
-};
-
 /** By the name of the type. */
-export const RESPONSE_TYPES = { ...PUBLIC, ...PARTS, ...INTERNAL };
+export const RESPONSE_TYPES = { ...PUBLIC, ...PARTS };

@@ -11,7 +11,7 @@ type Operation = Document['paths'][string][string];
 const JSON_TYPE = 'application/json';
 
 /** The SDK has its own, more precise types for the routes that move messages. Only clusters call the others. */
-const LEFT_OUT = /^\w+ \/(link\/|api\/v1\/(push|pop|ack|transaction|openapi))/;
+const LEFT_OUT = /^\w+ \/(link\/|api\/v1\/((ephemeral\/)?(push|pop|ack|_)|transaction|openapi))/;
 
 function operations({ paths }: Document): (readonly [route: string, operation: Operation])[] {
   return Object.entries(paths).flatMap(([path, methods]) =>

@@ -77,8 +77,8 @@ class Declaration {
 
   /** The paths of the fields that differ from the schema. */
   #changed(): string[] {
-    const { omit = [], optional = [], required = [], untyped = [] } = this.#type;
-    return [...omit, ...optional, ...required, ...untyped];
+    const { omit = [], optional = [], untyped = [] } = this.#type;
+    return [...omit, ...optional, ...untyped];
   }
 
   #expand(schema: Schema, path: string): string {
@@ -110,8 +110,7 @@ class Declaration {
       this.#paths.add(path);
       const isIn = (paths: readonly string[] = []): boolean => paths.includes(path);
       if (isIn(this.#type.omit)) return [];
-      const isRequired =
-        isIn(this.#type.required) || (required.includes(name) && !isIn(this.#type.optional));
+      const isRequired = required.includes(name) && !isIn(this.#type.optional);
       const type = isIn(this.#type.untyped)
         ? 'Record<string, unknown>'
         : this.nameOrExpand(schema, path);

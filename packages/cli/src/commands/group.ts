@@ -122,7 +122,7 @@ function addSeek(parent: Command, context: CliContext): void {
             : `to ${String(to.timestamp)}, so that it gets every message since then and none before`;
         await confirm(context, options, `Move group "${group}" in ${place} ${effect}?`);
         const body = await queen.admin.seekConsumerGroup(group, queue, { ...to, partition });
-        const moved = plural(Number(body['partitionsUpdated']), 'partition');
+        const moved = plural(body.partitionsUpdated, 'partition');
         out.result(body, `Moved group ${group} in ${moved}.`);
       }),
     );

@@ -1,7 +1,7 @@
 // Reads of queues and groups that several commands share.
 
 import { QueenError } from '@queen-ts/client';
-import type { Queen } from '@queen-ts/client';
+import type { Queen, QueryOf } from '@queen-ts/client';
 import type { GroupRow, QueueDetail, QueueRow } from '@queen-ts/client/internal';
 import { CliError } from '../conventions/exit.ts';
 import { isObject } from '../conventions/json.ts';
@@ -31,7 +31,7 @@ export const GROUP_COLUMNS: readonly Column<GroupTotals>[] = [
 /** Undefined when the queue does not exist. */
 export async function findQueue(queen: Queen, name: string): Promise<QueueDetail | undefined> {
   try {
-    return (await queen.admin.getQueue(name, { includePartitions: false })) as QueueDetail;
+    return await queen.admin.getQueue(name, { includePartitions: false });
   } catch (error) {
     // A proxy's 404 says nothing about the queue.
     const body = error instanceof QueenError && error.status === 404 ? error.body : undefined;
@@ -50,9 +50,9 @@ export async function requireQueue(queen: Queen, name: string): Promise<QueueDet
 /** The queues that match. */
 export async function listQueues(
   queen: Queen,
-  params: Readonly<Record<string, string | number | undefined>> = {},
+  params: QueryOf<'GET /api/v1/resources/queues'> = {},
 ): Promise<QueueRow[]> {
-  return (await queen.admin.listQueues({ ...params, totals: true }))['queues'] as QueueRow[];
+  return (await queen.admin.listQueues({ ...params, totals: true })).queues;
 }
 
 /** The groups that match, with their totals. */
@@ -60,7 +60,7 @@ export async function listGroups(
   queen: Queen,
   filter: { readonly queue?: string | undefined; readonly group?: string | undefined },
 ): Promise<GroupTotals[]> {
-  const rows = (await queen.admin.listConsumerGroups({ ...filter, totals: true })) as GroupRow[];
+  const rows = await queen.admin.listConsumerGroups({ ...filter, totals: true });
   return rows.map(({ name, queueName, totals }) => ({ group: name, queue: queueName, ...totals }));
 }
 

@@ -6,7 +6,7 @@ import type { Queen } from '@queen-ts/client';
 import { findQueue } from '../commands/lookups.ts';
 import { lineError, sourceOf } from '../input/lines.ts';
 import { checkValues } from './changes.ts';
-import type { Plan } from './changes.ts';
+import type { Connections, Plan } from './changes.ts';
 import { fetchDeclarations, planEphemeral } from './ephemeral.ts';
 import type { Declarations } from './ephemeral.ts';
 import { planGroup } from './groups.ts';
@@ -85,7 +85,7 @@ export async function applyFiles(queen: Queen, paths: readonly string[]): Promis
 }
 
 /** The changes that can make another one fail: those of queues with routes, readers or notices. */
-function connectionsOf(plans: readonly Plan[]): object[] {
+function connectionsOf(plans: readonly Plan[]): Connections[] {
   const sources = new Set(plans.flatMap((it) => it.connections?.from ?? []).map((it) => it.queue));
   return plans.flatMap(({ isNew, changes, connections: it, wasConnected = false }) => {
     if (it === undefined || (!isNew && changes.length === 0)) return [];

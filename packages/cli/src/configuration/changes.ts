@@ -1,16 +1,11 @@
 // What differs between an object in the broker and in a file.
 
-import type { Queen, QueenError } from '@queen-ts/client';
+import type { BodyOf, Queen, QueenError } from '@queen-ts/client';
 
-/** An item of `connections` in `POST /configure/check`. */
-interface Connections {
-  readonly queue: string;
-  readonly from: readonly { readonly queue: string }[] | undefined;
-  readonly group?: string;
-  readonly partitionBy?: string | undefined;
-  readonly options?: object;
-  readonly deadLetterNoticeQueue?: string | undefined;
-}
+type Bodies = BodyOf<'POST /api/v1/configure/check'>;
+
+/** What the broker checks of one queue or filtered group. */
+export type Connections = NonNullable<Bodies['connections']>[number];
 
 /** The differences of one object, and the requests that remove them. */
 export interface Plan {
@@ -51,10 +46,7 @@ export function present<T extends object>(fields: T): Partial<T> | undefined {
 }
 
 /** Has the broker check the values of an object. It is skipped for a token that may only look for drift. */
-export async function checkValues(
-  queen: Queen,
-  bodies: Parameters<Queen['admin']['checkConfiguration']>[0],
-): Promise<void> {
+export async function checkValues(queen: Queen, bodies: Bodies): Promise<void> {
   await queen.admin.checkConfiguration(bodies).catch((error: QueenError) => {
     if (error.status !== 403) throw error;
   });

@@ -1,7 +1,6 @@
 // The declaration of an ephemeral queue in a configuration file.
 
 import type { EphemeralOptions, Queen } from '@queen-ts/client';
-import type { EphemeralQueueList } from '@queen-ts/client/internal';
 import { changesOf, checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
 import { mapping, oneOf, text, whole } from './yaml-fields.ts';
@@ -36,11 +35,9 @@ export function readEphemeral(reading: Reading, node: unknown): EphemeralManifes
 
 /** Reads all declarations from the broker. */
 export async function fetchDeclarations(queen: Queen): Promise<Declarations> {
-  const { queues } = (await queen.ephemeral.queues({
-    ownOptions: true,
-  })) as unknown as EphemeralQueueList;
+  const { queues } = await queen.ephemeral.queues({ ownOptions: true });
   const declared = queues.filter(({ tier }) => tier === 'declared');
-  return new Map(declared.map(({ queue, ownOptions }) => [queue, ownOptions as EphemeralOptions]));
+  return new Map(declared.map(({ queue, ownOptions }) => [queue, ownOptions ?? {}]));
 }
 
 /** Compares a declaration with the file. */

@@ -1,7 +1,7 @@
 // The checks of `doctor` that find queues which can only grow, and schedules which may fire at the wrong time.
 
 import { QueenError } from '@queen-ts/client';
-import type { Explanation, Queen, ScheduleList } from '@queen-ts/client';
+import type { Queen, ResponseOf, ScheduleList } from '@queen-ts/client';
 import { CONFIGURED_DEFAULTS, hasRetention } from '@queen-ts/client/internal';
 import { fetchFlowControls, listFlowControls, pauseText } from '../commands/flow-control.ts';
 import { findQueue, listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
@@ -20,10 +20,7 @@ const PAGE_SIZE = 1000;
 /** A group whose unsettled messages keep less than this from retention is not reported. */
 const HELD_BYTES_MIN = 16 * 1024 * 1024;
 
-interface InFlight {
-  readonly retentionHolds?: { bytes: number; largest: NonNullable<Explanation['retentionHold']> };
-  readonly capped?: { partitions: number; partition: string; cap: NonNullable<Explanation['cap']> };
-}
+type InFlight = ResponseOf<'GET /api/v1/consumer-groups/:group/queues/:queue/inflight'>;
 
 /** The checks, by name. */
 export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Finding>>> = {
@@ -149,7 +146,7 @@ async function* eachInFlight(
 ): AsyncGenerator<InFlight & { readonly queue: string; readonly group: string }> {
   for (const { queue, group, mode, pending } of await listGroups(queen, {})) {
     if (mode !== 'pop' || pending === 0) continue;
-    const totals = (await queen.admin.listInFlight(queue, group, { limit: 1 })) as InFlight;
+    const totals = await queen.admin.listInFlight(queue, group, { limit: 1 });
     yield { ...totals, queue, group };
   }
 }

@@ -3,12 +3,17 @@
 import { invalidArgument, QueenError } from '../errors.ts';
 import type { TimerListOptions } from '../features/timers.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api, named, queryString } from '../http/paths.ts';
-import type { Query } from '../http/paths.ts';
-import type { CallArguments, ResponseOf, Route } from '../http/routes.ts';
+import { api, queryString } from '../http/paths.ts';
+import type { BodyOf, CallArguments, QueryOf, ResponseOf, Route } from '../http/routes.ts';
+import { knownKeys } from '../input/arguments.ts';
 import { refuseExtra, refusePartOfGroup } from '../input/narrowing.ts';
-import type { QueueSelection, QueueStats, TimeRange } from './monitoring-types.ts';
-import type { PartitionPage, PartitionQuery } from './partition-status.ts';
+import type {
+  GroupRow,
+  PartitionPage,
+  PartitionQuery,
+  QueueList,
+  QueueStats,
+} from './monitoring-types.ts';
 import { PoolOperations } from './pool-operations.ts';
 import { QUEUE_MODE } from './queue-operations.ts';
 import type {
@@ -19,10 +24,12 @@ import type {
   Explanation,
   GroupPartition,
   GroupPartitionPage,
+  ListedGroup,
   History,
   KafkaGroupDetail,
   KafkaGroupList,
   QueueLag,
+  ListedQueues,
   QueueOps,
   QueueRates,
   QueueStatus,
@@ -37,11 +44,14 @@ import type {
   WorkerMetrics,
 } from './responses.ts';
 
-/** A response body. The broker's OpenAPI document describes its fields. */
-export type AdminBody = Record<string, unknown>;
-
 /** How much a group has left to do in a queue. */
-export type QueueDepth = AdminBody & { pending: number; processing: number; ready: number };
+export type QueueDepth = ResponseOf<'GET /api/v1/resources/queues/:queue/depth'>;
+
+type QueueQuery = QueryOf<'GET /api/v1/resources/queues'>;
+type GroupQuery = QueryOf<'GET /api/v1/consumer-groups'>;
+
+/** The broker does not recognize a repeat of these. */
+const UNREPEATABLE = /^POST .*\/(ephemeral\/reset|raft\/transfer)$/;
 
 /** Options of a backup. */
 export interface BackupOptions {
@@ -80,48 +90,69 @@ export class Admin extends PoolOperations {
    * @example
    * const pool = await queen.admin.call('GET /api/v1/pools/:pool', { params: { pool: 'llm' } });
    */
-  call<R extends Route>(route: R, ...input: CallArguments<R>): Promise<ResponseOf<R>> {
-    return this.#http.call(route, ...input);
+  async call<R extends Route>(route: R, ...[input]: CallArguments<R>): Promise<ResponseOf<R>> {
+    knownKeys('call()', input ?? {}, ['params', 'query', 'body']);
+    const repeat = UNREPEATABLE.test(route) && { repeat: 'unsafe' };
+    return this.#http.call(route, ...([{ ...input, ...repeat }] as CallArguments<R>));
   }
 
-  async getOverview(params?: Query): Promise<AdminBody> {
-    return this.#http.get(api`/resources/overview` + queryString(params));
+  async getOverview(): Promise<ResponseOf<'GET /api/v1/resources/overview'>> {
+    return this.#http.call('GET /api/v1/resources/overview');
   }
 
   /** How full the memory budget of the state is, and who holds it. */
   async getStateBudget(): Promise<StateBudget> {
-    return this.#http.get(api`/resources/state-budget`);
+    return this.#http.call('GET /api/v1/resources/state-budget');
   }
 
-  async getNamespaces(): Promise<AdminBody> {
-    return this.#http.get(api`/resources/namespaces`);
+  async getNamespaces(): Promise<ResponseOf<'GET /api/v1/resources/namespaces'>> {
+    return this.#http.call('GET /api/v1/resources/namespaces');
   }
 
-  async getTasks(): Promise<AdminBody> {
-    return this.#http.get(api`/resources/tasks`);
+  async getTasks(): Promise<ResponseOf<'GET /api/v1/resources/tasks'>> {
+    return this.#http.call('GET /api/v1/resources/tasks');
   }
 
-  async listQueues(params?: Query): Promise<AdminBody> {
-    return this.#http.get(api`/resources/queues` + queryString(params));
+  listQueues(params: QueueQuery & { totals: true }): Promise<QueueList>;
+  listQueues(params?: QueueQuery & { stats?: undefined }): Promise<ListedQueues>;
+  listQueues(params: QueueQuery): Promise<ResponseOf<'GET /api/v1/resources/queues'>>;
+  async listQueues(params?: QueueQuery): Promise<ResponseOf<'GET /api/v1/resources/queues'>> {
+    return this.#http.call('GET /api/v1/resources/queues', { query: params });
   }
 
-  async getPartitions(params?: Query): Promise<AdminBody> {
-    return this.#http.get(api`/resources/partitions` + queryString(params));
+  async getPartitions(
+    params?: QueryOf<'GET /api/v1/resources/partitions'>,
+  ): Promise<ResponseOf<'GET /api/v1/resources/partitions'>> {
+    return this.#http.call('GET /api/v1/resources/partitions', { query: params });
   }
 
-  async getQueue(queue: string, params?: Query): Promise<AdminBody> {
-    return this.#http.get(api`/resources/queues/${queue}` + queryString(params));
+  async getQueue(
+    queue: string,
+    params?: QueryOf<'GET /api/v1/resources/queues/:queue'>,
+  ): Promise<ResponseOf<'GET /api/v1/resources/queues/:queue'>> {
+    return this.#http.call('GET /api/v1/resources/queues/:queue', {
+      params: { queue },
+      query: params,
+    });
   }
 
-  async getQueueDepth(queue: string, group?: string | null, params?: Query): Promise<QueueDepth> {
-    return this.#http.get(
-      api`/resources/queues/${queue}/depth` + queryString({ ...params, group }),
-    );
+  async getQueueDepth(
+    queue: string,
+    group?: string | null,
+    params?: QueryOf<'GET /api/v1/resources/queues/:queue/depth'>,
+  ): Promise<QueueDepth> {
+    return this.#http.call('GET /api/v1/resources/queues/:queue/depth', {
+      params: { queue },
+      query: { ...params, group },
+    });
   }
 
   /** A page of a queue's partitions, or the one with a `name`. */
   async listPartitions(queue: string, params?: PartitionQuery): Promise<PartitionPage> {
-    return this.#http.get(api`/resources/queues/${queue}/partitions` + queryString(params));
+    return this.#http.call('GET /api/v1/resources/queues/:queue/partitions', {
+      params: { queue },
+      query: params,
+    });
   }
 
   /** Where a group stands in a page of partitions. A null group means queue mode. */
@@ -130,8 +161,10 @@ export class Admin extends PoolOperations {
     group: string | null,
     params?: PartitionQuery & { readonly sort?: 'lag' | undefined },
   ): Promise<GroupPartitionPage> {
-    const path = api`/consumer-groups/${group ?? QUEUE_MODE}/queues/${queue}/partitions`;
-    return this.#http.get(path + queryString(params));
+    return this.#http.call('GET /api/v1/consumer-groups/:group/queues/:queue/partitions', {
+      params: { group: group ?? QUEUE_MODE, queue },
+      query: params,
+    });
   }
 
   /** The partitions with the group's oldest pending messages, oldest first. */
@@ -145,101 +178,132 @@ export class Admin extends PoolOperations {
 
   /** What a group is waiting for in a partition. A null group means queue mode. */
   async explain(queue: string, group: string | null, partition: string): Promise<Explanation> {
-    const name = group ?? QUEUE_MODE;
-    return this.#http.get(
-      named(
-        api`/consumer-groups/${name}/queues/${queue}/partitions`,
-        ['partition', partition],
-        '/explain',
-      ),
+    return this.#http.call(
+      'GET /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/explain',
+      { params: { group: group ?? QUEUE_MODE, queue, partition } },
     );
   }
 
   /** A page of the unsettled messages of a group in pop mode. */
-  async listInFlight(queue: string, group: string, params?: Query): Promise<AdminBody> {
-    return this.#http.get(
-      api`/consumer-groups/${group}/queues/${queue}/inflight` + queryString(params),
-    );
+  async listInFlight(
+    queue: string,
+    group: string,
+    params?: QueryOf<'GET /api/v1/consumer-groups/:group/queues/:queue/inflight'>,
+  ): Promise<ResponseOf<'GET /api/v1/consumer-groups/:group/queues/:queue/inflight'>> {
+    return this.#http.call('GET /api/v1/consumer-groups/:group/queues/:queue/inflight', {
+      params: { group, queue },
+      query: params,
+    });
   }
 
-  async listMessages(params?: Query): Promise<AdminBody> {
-    return this.#http.get(api`/messages` + queryString(params));
+  async listMessages(
+    params?: QueryOf<'GET /api/v1/messages'>,
+  ): Promise<ResponseOf<'GET /api/v1/messages'>> {
+    return this.#http.call('GET /api/v1/messages', { query: params });
   }
 
-  async getMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
-    return this.#http.get(api`/messages/${partitionId}/${transactionId}`);
+  async getMessage(
+    partitionId: string,
+    transactionId: string,
+  ): Promise<ResponseOf<'GET /api/v1/messages/:partitionId/:transactionId'>> {
+    return this.#http.call('GET /api/v1/messages/:partitionId/:transactionId', {
+      params: { partitionId, transactionId },
+    });
   }
 
   /** Lists by name the queues that have pending timers. */
   async timerQueues(page: Omit<TimerListOptions, 'prefix'> = {}): Promise<TimerQueuePage> {
-    return this.#http.get(api`/timers` + queryString({ ...page }));
+    return this.#http.call('GET /api/v1/timers', { query: page });
   }
 
   async deleteMessage(
     partitionId: string,
     transactionId: string,
     ...extra: never[]
-  ): Promise<AdminBody> {
+  ): Promise<ResponseOf<'DELETE /api/v1/messages/:partitionId/:transactionId'>> {
     refuseExtra(
       'deleteMessage()',
       extra,
       'for the dead letters of one group, use deadLetters.purge(filter)',
     );
-    return this.#http.write('DELETE', api`/messages/${partitionId}/${transactionId}`);
+    return this.#http.call('DELETE /api/v1/messages/:partitionId/:transactionId', {
+      params: { partitionId, transactionId },
+    });
   }
 
   async retryMessage(
     partitionId: string,
     transactionId: string,
     ...extra: never[]
-  ): Promise<AdminBody> {
+  ): Promise<ResponseOf<'POST /api/v1/messages/:partitionId/:transactionId/retry'>> {
     refuseExtra('retryMessage()', extra, 'to pass options, use deadLetters.replay(id, options)');
-    return this.#http.write('POST', api`/messages/${partitionId}/${transactionId}/retry`);
+    return this.#http.call('POST /api/v1/messages/:partitionId/:transactionId/retry', {
+      params: { partitionId, transactionId },
+    });
   }
 
   /** The names of the retained trace events. Takes `limit` and `offset`, as the next two do. */
-  async getTraceNames(params?: Query): Promise<TraceNamePage> {
-    return this.#http.get(api`/traces/names` + queryString(params));
+  async getTraceNames(params?: QueryOf<'GET /api/v1/traces/names'>): Promise<TraceNamePage> {
+    return this.#http.call('GET /api/v1/traces/names', { query: params });
   }
 
-  async getTracesByName(name: string, params?: Query): Promise<TracePage> {
-    return this.#http.get(api`/traces/by-name/${name}` + queryString(params));
+  async getTracesByName(
+    name: string,
+    params?: QueryOf<'GET /api/v1/traces/by-name/:traceName'>,
+  ): Promise<TracePage> {
+    return this.#http.call('GET /api/v1/traces/by-name/:traceName', {
+      params: { traceName: name },
+      query: params,
+    });
   }
 
   async getTracesForMessage(
     partitionId: string,
     transactionId: string,
-    params?: Query,
+    params?: QueryOf<'GET /api/v1/traces/:partitionId/:transactionId'>,
   ): Promise<TracePage> {
-    return this.#http.get(api`/traces/${partitionId}/${transactionId}` + queryString(params));
+    return this.#http.call('GET /api/v1/traces/:partitionId/:transactionId', {
+      params: { partitionId, transactionId },
+      query: params,
+    });
   }
 
-  async getStatus(params?: Query & QueueSelection & TimeRange): Promise<StatusSummary> {
-    return this.#http.get(api`/status` + queryString(params));
+  async getStatus(params?: QueryOf<'GET /api/v1/status'>): Promise<StatusSummary> {
+    return this.#http.call('GET /api/v1/status', { query: params });
   }
 
-  async getQueueStats(params?: Query): Promise<QueueStats> {
-    return this.#http.get(api`/status/queues` + queryString(params));
+  async getQueueStats(params?: QueryOf<'GET /api/v1/status/queues'>): Promise<QueueStats> {
+    return this.#http.call('GET /api/v1/status/queues', { query: params }) as Promise<ListedQueues>;
   }
 
-  async getQueueDetail(queue: string, params?: Query): Promise<QueueStatus> {
-    return this.#http.get(api`/status/queues/${queue}` + queryString(params));
+  async getQueueDetail(
+    queue: string,
+    params?: QueryOf<'GET /api/v1/status/queues/:queue'>,
+  ): Promise<QueueStatus> {
+    return this.#http.call('GET /api/v1/status/queues/:queue', {
+      params: { queue },
+      query: params,
+    });
   }
 
-  async getAnalytics(params?: Query & QueueSelection & TimeRange): Promise<StatusAnalytics> {
-    return this.#http.get(api`/status/analytics` + queryString(params));
+  async getAnalytics(params?: QueryOf<'GET /api/v1/status/analytics'>): Promise<StatusAnalytics> {
+    return this.#http.call('GET /api/v1/status/analytics', { query: params });
   }
 
-  async listConsumerGroups(params?: Query): Promise<AdminBody[]> {
-    return this.#http.get(api`/consumer-groups` + queryString(params));
+  listConsumerGroups(params: GroupQuery & { totals: true }): Promise<GroupRow[]>;
+  listConsumerGroups(params?: GroupQuery): Promise<ListedGroup[]>;
+  async listConsumerGroups(params?: GroupQuery): Promise<ListedGroup[]> {
+    return this.#http.call('GET /api/v1/consumer-groups', { query: params });
   }
 
-  async getConsumerGroup(group: string): Promise<AdminBody> {
-    return this.#http.get(api`/consumer-groups/${group}`);
+  async getConsumerGroup(group: string): Promise<ResponseOf<'GET /api/v1/consumer-groups/:group'>> {
+    return this.#http.call('GET /api/v1/consumer-groups/:group', { params: { group } });
   }
 
-  async getLaggingConsumers(minLagSeconds = 60): Promise<AdminBody[]> {
-    return this.#http.get(api`/consumer-groups/lagging` + queryString({ minLagSeconds }));
+  async getLaggingConsumers(
+    minLagSeconds = 60,
+  ): Promise<ResponseOf<'GET /api/v1/consumer-groups/lagging'>> {
+    return this.#http.call('GET /api/v1/consumer-groups/lagging', { query: { minLagSeconds } });
   }
 
   async deleteConsumerGroupForQueue(
@@ -247,12 +311,12 @@ export class Admin extends PoolOperations {
     queue: string,
     deleteMetadata = true,
     ...extra: never[]
-  ): Promise<AdminBody> {
+  ): Promise<ResponseOf<'DELETE /api/v1/consumer-groups/:group/queues/:queue'>> {
     refusePartOfGroup('deleteConsumerGroupForQueue()', [deleteMetadata, ...extra]);
-    return this.#http.write(
-      'DELETE',
-      api`/consumer-groups/${group}/queues/${queue}` + queryString({ deleteMetadata }),
-    );
+    return this.#http.call('DELETE /api/v1/consumer-groups/:group/queues/:queue', {
+      params: { group, queue },
+      query: { deleteMetadata },
+    });
   }
 
   /** The target is required, because the broker takes a seek without one as a seek to the end. */
@@ -261,7 +325,7 @@ export class Admin extends PoolOperations {
     queue: string,
     target: SeekTarget,
     ...extra: never[]
-  ): Promise<AdminBody> {
+  ): Promise<ResponseOf<'POST /api/v1/consumer-groups/:group/queues/:queue/seek'>> {
     refuseExtra(
       'seekConsumerGroup()',
       extra,
@@ -271,27 +335,33 @@ export class Admin extends PoolOperations {
     if (!toEnd && !timestamp)
       throw invalidArgument('a seek needs { toEnd: true } or { timestamp }');
     const { partition, ...position } = target;
-    const path =
-      partition === undefined
-        ? api`/consumer-groups/${group}/queues/${queue}/seek`
-        : named(
-            api`/consumer-groups/${group}/queues/${queue}/partitions`,
-            ['partition', partition],
-            '/seek',
-          );
-    return this.#http.write('POST', path, position);
+    // JSON turns a Date into its ISO text.
+    const body = position as BodyOf<'POST /api/v1/consumer-groups/:group/queues/:queue/seek'>;
+    return partition === undefined
+      ? this.#http.call('POST /api/v1/consumer-groups/:group/queues/:queue/seek', {
+          params: { group, queue },
+          body,
+        })
+      : this.#http.call(
+          'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek',
+          { params: { group, queue, partition }, body },
+        );
   }
 
-  async refreshConsumerStats(): Promise<AdminBody> {
-    return this.#http.send({ method: 'POST', path: api`/stats/refresh`, repeat: 'safe' });
+  async refreshConsumerStats(): Promise<ResponseOf<'POST /api/v1/stats/refresh'>> {
+    return this.#http.call('POST /api/v1/stats/refresh', { repeat: 'safe' });
   }
 
-  async getSystemMetrics(params?: Query & TimeRange): Promise<SystemMetrics> {
-    return this.#http.get(api`/analytics/system-metrics` + queryString(params));
+  async getSystemMetrics(
+    params?: QueryOf<'GET /api/v1/analytics/system-metrics'>,
+  ): Promise<SystemMetrics> {
+    return this.#http.call('GET /api/v1/analytics/system-metrics', { query: params });
   }
 
-  async getWorkerMetrics(params?: Query & TimeRange): Promise<WorkerMetrics> {
-    return this.#http.get(api`/analytics/worker-metrics` + queryString(params));
+  async getWorkerMetrics(
+    params?: QueryOf<'GET /api/v1/analytics/worker-metrics'>,
+  ): Promise<WorkerMetrics> {
+    return this.#http.call('GET /api/v1/analytics/worker-metrics', { query: params });
   }
 
   /**
@@ -326,108 +396,97 @@ export class Admin extends PoolOperations {
   /** Makes the voter `to` the leader; without `to`, the leader picks one. Resolves once it leads. */
   async transferLeadership(to?: number): Promise<{ leader: number }> {
     const repeat = to === undefined ? 'unsafe' : 'safe';
-    const path = api`/system/raft/transfer`;
-    return this.#http.send({ method: 'POST', path, body: JSON.stringify({ to }), repeat });
+    return this.#http.call('POST /api/v1/system/raft/transfer', { body: { to }, repeat });
   }
 
-  async getMaintenanceMode(): Promise<AdminBody & { maintenanceMode: boolean }> {
-    return this.#http.get(api`/system/maintenance`);
+  async getMaintenanceMode(): Promise<ResponseOf<'GET /api/v1/system/maintenance'>> {
+    return this.#http.call('GET /api/v1/system/maintenance');
   }
 
   /** Pauses or resumes pushes in the whole cluster. */
-  async setMaintenanceMode(enabled: boolean): Promise<AdminBody & { maintenanceMode: boolean }> {
-    return this.#http.write('POST', api`/system/maintenance`, { enabled });
+  async setMaintenanceMode(
+    enabled: boolean,
+  ): Promise<ResponseOf<'POST /api/v1/system/maintenance'>> {
+    return this.#http.call('POST /api/v1/system/maintenance', { body: { enabled } });
   }
 
-  async getPopMaintenanceMode(): Promise<AdminBody & { popMaintenanceMode: boolean }> {
-    return this.#http.get(api`/system/maintenance/pop`);
+  async getPopMaintenanceMode(): Promise<ResponseOf<'GET /api/v1/system/maintenance/pop'>> {
+    return this.#http.call('GET /api/v1/system/maintenance/pop');
   }
 
   /** Pauses or resumes pops in the whole cluster. */
   async setPopMaintenanceMode(
     enabled: boolean,
-  ): Promise<AdminBody & { popMaintenanceMode: boolean }> {
-    return this.#http.write('POST', api`/system/maintenance/pop`, { enabled });
+  ): Promise<ResponseOf<'POST /api/v1/system/maintenance/pop'>> {
+    return this.#http.call('POST /api/v1/system/maintenance/pop', { body: { enabled } });
   }
 
   /**
    * Sets the clock that stamps messages to the voters' wall clock, after it was ahead. Leases, timers and TTLs
    * keep their remaining time. `movedMs` is negative when it went back.
    */
-  async resetClock(): Promise<{ before: string; after: string; movedMs: number }> {
-    return this.#http.send({ method: 'POST', path: api`/system/clock/reset`, repeat: 'safe' });
+  async resetClock(): Promise<ResponseOf<'POST /api/v1/system/clock/reset'>> {
+    return this.#http.call('POST /api/v1/system/clock/reset', { repeat: 'safe' });
   }
 
   async getStateSwitches(): Promise<StateSwitches> {
-    return this.#http.get(api`/system/kv-timers`);
+    return this.#http.call('GET /api/v1/system/kv-timers');
   }
 
   /** Switches KV or timers on or off in the whole cluster. A switch that is absent stays as it is. */
-  async setStateSwitches(switches: {
-    readonly [Name in 'kv' | 'timersSchedule' | 'timersFire']?: boolean | undefined;
-  }): Promise<StateSwitches> {
-    return this.#http.write('POST', api`/system/kv-timers`, switches);
+  async setStateSwitches(
+    switches: BodyOf<'POST /api/v1/system/kv-timers'>,
+  ): Promise<StateSwitches> {
+    return this.#http.call('POST /api/v1/system/kv-timers', { body: switches });
   }
 
   /** What the broker reads from the token. Rejects with status 401 if it needs one and has no valid one. */
   async getCaller(): Promise<Caller> {
-    return this.#http.get('/auth/me');
+    return this.#http.call('GET /auth/me');
   }
 
   /** Whether the cluster version allows a feature, such as `presets`. Each call asks the broker. */
   async hasCapability(name: string): Promise<boolean> {
-    const { capabilities } = await this.#http.get<{ capabilities: string[] }>(api`/capabilities`);
+    const { capabilities } = await this.#http.call('GET /api/v1/capabilities');
     return capabilities.includes(name);
   }
 
   /** The facts of every member. It works without a leader, and lists members that are down. */
   async getMembers(): Promise<ClusterMembers> {
-    return this.#http.get(api`/status/members`);
+    return this.#http.call('GET /api/v1/status/members');
   }
 
   /** Rates and lag up to now: in steps of 5 s for 15 minutes (the default), or of 1 minute for 6 hours. */
-  async getHistory(
-    params?: QueueSelection & { rangeSeconds?: number; stepSeconds?: number },
-  ): Promise<History> {
-    return this.#http.get(api`/analytics/history` + queryString(params));
+  async getHistory(params?: QueryOf<'GET /api/v1/analytics/history'>): Promise<History> {
+    return this.#http.call('GET /api/v1/analytics/history', { query: params });
   }
 
   /** The average rates of each queue over the last `rangeSeconds` (default 60, at most 900). */
-  async getQueueRates(params?: QueueSelection & { rangeSeconds?: number }): Promise<QueueRates> {
-    return this.#http.get(api`/analytics/queue-rates` + queryString(params));
+  async getQueueRates(params?: QueryOf<'GET /api/v1/analytics/queue-rates'>): Promise<QueueRates> {
+    return this.#http.call('GET /api/v1/analytics/queue-rates', { query: params });
   }
 
   /** Groups with their lag, their waiting consumers and their last pop. */
-  async getConsumers(params?: {
-    queue?: string | undefined;
-    group?: string | undefined;
-    search?: string | undefined;
-    limit?: number;
-    offset?: number;
-  }): Promise<ConsumerList> {
-    return this.#http.get(api`/analytics/consumers` + queryString(params));
+  async getConsumers(params?: QueryOf<'GET /api/v1/analytics/consumers'>): Promise<ConsumerList> {
+    return this.#http.call('GET /api/v1/analytics/consumers', { query: params });
   }
 
   /** The consumer groups of the Kafka port with their lag, by name. `limit` defaults to 100. */
-  async listKafkaGroups(params?: {
-    queue?: string | undefined;
-    after?: string | null | undefined;
-    limit?: number | undefined;
-  }): Promise<KafkaGroupList> {
-    return this.#http.get(api`/kafka/groups` + queryString(params));
+  async listKafkaGroups(params?: QueryOf<'GET /api/v1/kafka/groups'>): Promise<KafkaGroupList> {
+    return this.#http.call('GET /api/v1/kafka/groups', { query: params });
   }
 
   /** A Kafka group's members and partitions. Rejects with `kafka_group_not_found`. */
   async getKafkaGroup(group: string): Promise<KafkaGroupDetail> {
-    return this.#http.get(api`/kafka/groups/${group}`);
+    return this.#http.call('GET /api/v1/kafka/groups/:group', { params: { group } });
   }
 
-  async getQueueOps(params?: QueueSelection & TimeRange): Promise<QueueOps> {
-    return this.#http.get(api`/analytics/queue-ops` + queryString(params));
+  async getQueueOps(params?: QueryOf<'GET /api/v1/analytics/queue-ops'>): Promise<QueueOps> {
+    return this.#http.call('GET /api/v1/analytics/queue-ops', { query: params });
   }
 
-  async getQueueLag(params?: QueueSelection & TimeRange): Promise<QueueLag[]> {
-    return this.#http.get(api`/analytics/queue-lag` + queryString(params));
+  async getQueueLag(params?: QueryOf<'GET /api/v1/analytics/queue-lag'>): Promise<QueueLag[]> {
+    return this.#http.call('GET /api/v1/analytics/queue-lag', { query: params });
   }
 
   /** Groups the newest `limit` dead letters (default 200, at most 1000) by their error. */
@@ -435,32 +494,28 @@ export class Admin extends PoolOperations {
     queue: string,
     { group, limit }: { group?: string | undefined; limit?: number } = {},
   ): Promise<DlqSignatures> {
-    const query = queryString({ queue, consumerGroup: group, limit });
-    return this.#http.get(api`/analytics/dlq-signatures` + query);
+    const query = { queue, consumerGroup: group, limit };
+    return this.#http.call('GET /api/v1/analytics/dlq-signatures', { query });
   }
 
-  async getBuffers(): Promise<AdminBody & { pending: number }> {
-    return this.#http.get(api`/status/buffers`);
+  async getBuffers(): Promise<ResponseOf<'GET /api/v1/status/buffers'>> {
+    return this.#http.call('GET /api/v1/status/buffers');
   }
 
-  async getSharedState(): Promise<
-    AdminBody & Record<'appliedIndex' | 'durableIndex' | 'queues', number>
-  > {
-    return this.#http.get(api`/system/shared-state`);
+  async getSharedState(): Promise<ResponseOf<'GET /api/v1/system/shared-state'>> {
+    return this.#http.call('GET /api/v1/system/shared-state');
   }
 
-  async getNodeStatus(): Promise<
-    AdminBody & { nodeId: number; hostname: string; version: string; uptimeSeconds: number }
-  > {
-    return this.#http.get('/status');
+  async getNodeStatus(): Promise<ResponseOf<'GET /status'>> {
+    return this.#http.call('GET /status');
   }
 
-  async health(): Promise<AdminBody> {
-    return this.#http.get('/health');
+  async health(): Promise<ResponseOf<'GET /health'>> {
+    return this.#http.call('GET /health');
   }
 
-  async metrics(): Promise<AdminBody> {
-    return this.#http.get('/metrics');
+  async metrics(): Promise<ResponseOf<'GET /metrics'>> {
+    return this.#http.call('GET /metrics');
   }
 
   /** Always rejects, as in Queen MQ. See {@link purgeQueue}. */

@@ -3,7 +3,7 @@
 
 import type { Connection } from '../core/connection.ts';
 import { invalidArgument } from '../errors.ts';
-import { api, queryString } from '../http/paths.ts';
+import { api } from '../http/paths.ts';
 import { knownKeys, wholeNumber } from '../input/arguments.ts';
 import { withMember } from '../input/json-text.ts';
 import { refuseOtherOptions } from '../input/narrowing.ts';
@@ -92,11 +92,9 @@ export class DeadLetters {
     let cursor = options.cursor ?? null;
     do {
       const limit = Math.min(STEP_SIZE_MAX, wanted - messages.length);
-      const query = queryString({ ...filter, order: options.order, limit, cursor });
-      const step = await this.#connection.http.get<DeadLetterMatches<T>>(
-        api`/dead-letters/search` + query,
-      );
-      messages.push(...step.messages);
+      const query = { ...filter, order: options.order, limit, cursor };
+      const step = await this.#connection.http.call('GET /api/v1/dead-letters/search', { query });
+      messages.push(...(step.messages as DeadLetter<T>[]));
       cursor = step.next;
     } while (cursor !== null && messages.length < wanted);
     return { messages, next: cursor };
@@ -104,15 +102,14 @@ export class DeadLetters {
 
   /** Counts the matches. Pass `start` as `cursor` to act on these and no later ones. */
   async count(filter: DeadLetterFilter = {}): Promise<{ count: number; start: string }> {
-    type Step = { count: number; start: string; next: string | null };
     knownKeys('a filter', filter, FILTER_NAMES);
     let count = 0;
-    for (let cursor: string | null = null; ;) {
-      const path: string = api`/dead-letters/count` + queryString({ ...filter, cursor });
-      const step = await this.#connection.http.get<Step>(path);
+    const query = { ...filter, cursor: null as string | null };
+    for (;;) {
+      const step = await this.#connection.http.call('GET /api/v1/dead-letters/count', { query });
       count += step.count;
-      cursor = step.next;
-      if (cursor === null) return { count, start: step.start };
+      if (step.next === null) return { count, start: step.start };
+      query.cursor = step.next;
     }
   }
 
@@ -129,11 +126,8 @@ export class DeadLetters {
     );
     knownKeys('a filter', filter, FILTER_NAMES);
     const { onlyFailedGroup, destination } = options;
-    const request = {
-      path: api`/dead-letters/redrive`,
-      body: { ...filter, onlyFailedGroup, destination },
-    };
-    return this.#inSteps(request, { moved: 0, duplicates: 0 }, options);
+    const body = { ...filter, onlyFailedGroup, destination };
+    return this.#inSteps('redrive', body, { moved: 0, duplicates: 0 }, options);
   }
 
   /** Deletes the matches, oldest first. */
@@ -144,7 +138,7 @@ export class DeadLetters {
   ): Promise<{ readonly deleted: number }> {
     refuseOtherOptions('purge()', [options, ...extra], BULK_NAMES);
     knownKeys('a filter', filter, FILTER_NAMES);
-    return this.#inSteps({ path: api`/dead-letters/purge`, body: filter }, { deleted: 0 }, options);
+    return this.#inSteps('purge', filter, { deleted: 0 }, options);
   }
 
   /** Replays one dead letter. With `payload`, the copy has that payload in place of the original one. */
@@ -159,7 +153,8 @@ export class DeadLetters {
   ): Promise<{ success: true; result: 'moved' | 'duplicate'; queue: string; partition: string }> {
     const { http } = this.#connection;
     const { payload, ...place } = options;
-    if (payload === undefined) return http.write('POST', api`/dlq/${id}/replay`, place);
+    if (payload === undefined)
+      return http.call('POST /api/v1/dlq/:id/replay', { params: { id }, body: place });
     const body = withMember(place, 'payload', encodePayload(payload));
     return http.send({
       method: 'POST',
@@ -170,7 +165,8 @@ export class DeadLetters {
   }
 
   async #inSteps<Name extends string>(
-    request: { readonly path: string; readonly body: object },
+    action: 'redrive' | 'purge',
+    filter: DeadLetterFilter,
     totals: Record<Name, number>,
     options: BulkOptions<Record<Name, number>>,
   ): Promise<Record<Name, number>> {
@@ -183,8 +179,9 @@ export class DeadLetters {
     let cursor: string | null | undefined = options.cursor;
     while (signal?.aborted !== true) {
       const startMs = settings.timers.now();
-      const body: object = { ...request.body, cursor, limit: Math.min(stepSize, left) };
-      const step = await http.write<Step>('POST', request.path, body);
+      // JSON turns a Date into its ISO text.
+      const body = { ...filter, cursor, limit: Math.min(stepSize, left) } as { queue: string };
+      const step = (await http.call(`POST /api/v1/dead-letters/${action}`, { body })) as Step;
       let count = 0;
       for (const name of Object.keys(totals) as Name[]) {
         totals[name] += step[name];

@@ -2,7 +2,6 @@
 
 import { invalidArgument } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api, queryString } from '../http/paths.ts';
 import { timestamp, wholeNumber } from '../input/arguments.ts';
 import type { DeadLetterFields } from './responses.ts';
 
@@ -94,14 +93,14 @@ export class DeadLetterQuery<T = unknown> {
     destination: { readonly queue?: string; readonly partition?: string } = {},
   ): Promise<{ success: true; queue: string; partition: string }> {
     const id = typeof letter === 'string' ? letter : letter.id;
-    return this.#http.write('POST', api`/dlq/${id}/replay`, destination);
+    return this.#http.call('POST /api/v1/dlq/:id/replay', { params: { id }, body: destination });
   }
 
   async #page(limit: number, offset: number): Promise<DeadLetterPage<T>> {
     const { queue, consumerGroup } = this.#scope;
-    const path = api`/dlq` + queryString({ queue, consumerGroup, limit, offset });
-    const { messages, total } = await this.#http.get<DeadLetterPage<T>>(path);
-    return { messages, total };
+    const query = { queue, consumerGroup, limit, offset };
+    const { messages, total } = await this.#http.call('GET /api/v1/dlq', { query });
+    return { messages: messages as DeadLetter<T>[], total };
   }
 }
 

@@ -2,7 +2,6 @@
 // methods take the steps, report progress and stop when they are told to.
 
 import type { HttpClient } from '../http/http-client.ts';
-import { api, queryString } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, wholeNumber } from '../input/arguments.ts';
 import type { FoundMessageFields, FoundPartitions } from './responses.ts';
 
@@ -88,7 +87,7 @@ export class Find {
       limit,
       from: new Date(0),
     };
-    return (await this.#http.get<FindResult<T>>(api`/messages` + queryString(query))).messages;
+    return (await this.#http.call('GET /api/v1/messages', { query })).messages as FoundMessage<T>[];
   }
 
   /** The partitions with exactly this name, in all queues. `limit` defaults to 100 and is at most 1000. */
@@ -97,8 +96,8 @@ export class Find {
     options: Pick<FindOptions, 'limit'> = {},
   ): Promise<FoundPartitions> {
     knownKeys('partitions()', options, ['limit']);
-    const query = queryString({ ...options, name: identifier('the partition name', name) });
-    return this.#http.get(api`/find/partitions` + query);
+    const query = { ...options, name: identifier('the partition name', name) };
+    return this.#http.call('GET /api/v1/find/partitions', { query });
   }
 
   async #search<T>(
@@ -115,10 +114,10 @@ export class Find {
         limit: Math.min(PAGE_SIZE_MAX, limit - result.messages.length),
         cursor: result.next,
       };
-      const path = api`/find/messages` + queryString({ ...filter, ...sought, ...page });
+      const call = { query: { ...filter, ...sought, ...page }, signal };
       let step: FindResult<T>;
       try {
-        step = await this.#http.send({ method: 'GET', path, repeat: 'safe', signal });
+        step = (await this.#http.call('GET /api/v1/find/messages', call)) as FindResult<T>;
       } catch (error) {
         if (isAborted(signal)) break;
         throw error;

@@ -2,7 +2,7 @@
 
 import { QueenError } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api } from '../http/paths.ts';
+import type { BodyOf, ResponseOf } from '../http/routes.ts';
 import { identifier, listOf, timestamp } from '../input/arguments.ts';
 import type { ChangedPartition, FetchedRecordFields } from './responses.ts';
 
@@ -35,17 +35,15 @@ export interface ChangedPartitions {
 }
 
 /** One entry of the broker's response to a fetch. */
-export type FetchEntry = Omit<FetchedPartition, 'nextOffset' | 'error'> & {
-  readonly error?: string;
-};
+export type FetchEntry = ResponseOf<'POST /api/v1/fetch'>['entries'][number];
 
 /** One request. A `consistent` one sees every acknowledged write. */
 export function fetchEntries(
   http: HttpClient,
-  entries: readonly object[],
+  entries: BodyOf<'POST /api/v1/fetch'>['entries'],
   consistent?: true,
 ): Promise<{ entries: FetchEntry[] }> {
-  return read(http, api`/fetch`, { entries, consistent });
+  return http.call('POST /api/v1/fetch', { body: { entries, consistent }, repeat: 'safe' });
 }
 
 export function outOfRange(offset: number, entry: FetchEntry, body: unknown): QueenError {
@@ -94,32 +92,25 @@ export async function changedPartitions(
   queue: string,
   time: string | Date | null,
 ): Promise<ChangedPartitions> {
-  type Entry = Partial<ChangedPartitions> & { next?: string | null; error?: string };
   const since = time === null ? undefined : timestamp(time);
   const partitions: ChangedPartitions['partitions'] = [];
   let safeTime: string | undefined;
   let after: string | undefined;
   do {
-    const body = await read<{ safeTime: string; entries: Entry[] }>(
-      http,
-      api`/partitions/changed`,
-      {
-        entries: [{ queue, since, after }],
-      },
-    );
+    const body = await http.call('POST /api/v1/partitions/changed', {
+      body: { entries: [{ queue, since, after }] },
+      repeat: 'safe',
+    });
     const entry = body.entries[0]!;
-    if (entry.error === 'BAD_CURSOR') {
+    if ('error' in entry && entry.error === 'BAD_CURSOR') {
       const message = 'the queue changed while its partitions were listed: call again';
       throw new QueenError('bad_cursor', message, { status: 200, body, retryable: true });
     }
     // Later pages have a later time, which would skip writes to partitions of the first.
     safeTime ??= body.safeTime;
-    partitions.push(...(entry.partitions ?? []));
+    if ('error' in entry) break;
+    partitions.push(...entry.partitions);
     after = entry.next ?? undefined;
   } while (after !== undefined);
   return { partitions, safeTime };
-}
-
-function read<T>(http: HttpClient, path: string, body: object): Promise<T> {
-  return http.send({ method: 'POST', path, body: JSON.stringify(body), repeat: 'safe' });
 }

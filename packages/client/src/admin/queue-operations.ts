@@ -2,7 +2,7 @@
 // version 0.2.0 or later.
 
 import type { HttpClient } from '../http/http-client.ts';
-import { api, named, queryString } from '../http/paths.ts';
+import type { BodyOf, QueryOf, ResponseOf } from '../http/routes.ts';
 import { refuseExtra, refuseOtherOptions } from '../input/narrowing.ts';
 import type {
   EraseResult,
@@ -15,7 +15,6 @@ import type {
   RepairResult,
   RetryGroupResult,
   ClearDisksStatus,
-  TenantList,
 } from './responses.ts';
 import type { Where } from '../queue/where.ts';
 
@@ -26,40 +25,17 @@ export const QUEUE_MODE = '__QUEUE_MODE__';
 const ENTITY_SEARCH_MS = 3_600_000;
 
 /** `count` deliveries in every `perMs` milliseconds. */
-export interface RateLimit {
-  readonly count: number;
-  readonly perMs: number;
-  /** Most deliveries at once, after a quiet time. At most and by default `count`. */
-  readonly burst?: number | undefined;
-}
+export type RateLimit = NonNullable<GroupLimits['rate']>;
 
 /** The limits of a group, across all its workers. One that is absent or null is removed. */
-export interface GroupLimits {
-  readonly rate?: RateLimit | null | undefined;
-  /** Applies to each partition by itself. */
-  readonly partitionRate?: RateLimit | null | undefined;
-  /** Messages that all workers together may hold. */
-  readonly maxInFlight?: number | null | undefined;
-}
+export type GroupLimits = BodyOf<'PUT /api/v1/consumer-groups/:group/queues/:queue/limits'>;
 
 /** How long a pause lasts, and what is recorded about it. */
-export interface PauseOptions {
-  /** Without it, the pause lasts until it is resumed. */
-  readonly durationMs?: number | undefined;
-  /** Who pauses. With a token, it is recorded after the token's subject. */
-  readonly by?: string | undefined;
-  readonly reason?: string | undefined;
-}
+export type PauseOptions = BodyOf<'POST /api/v1/consumer-groups/:group/queues/:queue/pause'>;
 
 /** What to do with the message at a group's head. */
-export interface RepairOptions {
-  /** `retry` delivers it now, `skip` drops it, `dlq` makes it a dead letter. */
-  readonly action: 'retry' | 'skip' | 'dlq';
-  /** The repair rejects with `head_moved` unless the head is here: `headOffset` of `explain()`. */
-  readonly offset?: number | undefined;
-  /** With `dlq`: goes into the error of the dead letter. */
-  readonly reason?: string | undefined;
-}
+export type RepairOptions =
+  BodyOf<'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/repair'>;
 
 /** In every method, a null group means queue mode. */
 export class QueueOperations {
@@ -80,68 +56,47 @@ export class QueueOperations {
     group: string | null,
     limits: GroupLimits,
   ): Promise<FlowControlChange> {
-    return this.#http.configure('PUT', `${groupPath(queue, group)}/limits`, limits);
+    return this.#http.call('PUT /api/v1/consumer-groups/:group/queues/:queue/limits', {
+      params: groupOf(queue, group),
+      body: limits,
+    });
   }
 
   /** Replaces the stored Kafka configs of a topic, such as `cleanup.policy`. It changes no queue option. */
   async setKafkaConfigs(queue: string, configs: Readonly<Record<string, string>>): Promise<void> {
-    await this.#http.configure('PUT', api`/resources/queues/${queue}/kafka-configs`, { configs });
+    await this.#http.call('PUT /api/v1/resources/queues/:queue/kafka-configs', {
+      params: { queue },
+      body: { configs },
+    });
   }
 
   /** Lists tenants by name, with their quotas and usage. It needs an admin's token that names no tenant. */
   async listTenants(
-    page: { readonly limit?: number; readonly offset?: number } = {},
-  ): Promise<TenantList> {
-    return this.#http.get(api`/system/tenants` + queryString(page));
+    page?: QueryOf<'GET /api/v1/system/tenants'>,
+  ): Promise<ResponseOf<'GET /api/v1/system/tenants'>> {
+    return this.#http.call('GET /api/v1/system/tenants', { query: page });
   }
 
   /** Replaces a tenant's quota of one kind, `durable` by default. A limit that is left out is removed. */
-  async setQuota(quota: {
-    readonly tenant: string;
-    readonly kind?: 'durable' | 'kv' | 'streams';
-    readonly enabled?: boolean;
-    readonly [limit: `max${string}`]: number | null;
-  }): Promise<void> {
-    await this.#http.configure('POST', api`/resources/quota`, quota);
+  async setQuota(quota: BodyOf<'POST /api/v1/resources/quota'>): Promise<void> {
+    await this.#http.call('POST /api/v1/resources/quota', { body: quota });
   }
 
   /** Throws if the broker would refuse a value in these request bodies. `name` is that of the group, schedule or pool. */
-  async checkConfiguration(
-    bodies: Partial<
-      Record<
-        | 'configure'
-        | 'kafkaConfigs'
-        | 'mode'
-        | 'limits'
-        | 'schedule'
-        | 'ephemeral'
-        | 'quota'
-        | 'key'
-        | 'connections'
-        | 'pool'
-        | 'poolKey',
-        object
-      >
-    > & {
-      queue?: string;
-      name?: string;
-    },
-  ): Promise<void> {
-    await this.#http.configure('POST', api`/configure/check`, bodies);
+  async checkConfiguration(bodies: BodyOf<'POST /api/v1/configure/check'>): Promise<void> {
+    await this.#http.call('POST /api/v1/configure/check', { body: bodies });
   }
 
   /** The limits of a group, and the pause that holds it back. */
   async getLimits(queue: string, group: string | null): Promise<FlowControl> {
-    return this.#http.get(`${groupPath(queue, group)}/limits`);
+    return this.#http.call('GET /api/v1/consumer-groups/:group/queues/:queue/limits', {
+      params: groupOf(queue, group),
+    });
   }
 
   /** The queues and groups that are paused or limited. */
-  async listFlowControls(params?: {
-    queue?: string | undefined;
-    limit?: number | undefined;
-    offset?: number | undefined;
-  }): Promise<FlowControlList> {
-    return this.#http.get(api`/flow-control` + queryString(params));
+  async listFlowControls(params?: QueryOf<'GET /api/v1/flow-control'>): Promise<FlowControlList> {
+    return this.#http.call('GET /api/v1/flow-control', { query: params });
   }
 
   /** Stops delivery to one group. It never shortens a pause that is in force. */
@@ -150,12 +105,17 @@ export class QueueOperations {
     group: string | null,
     options: PauseOptions = {},
   ): Promise<FlowControlChange> {
-    return this.#http.configure('POST', `${groupPath(queue, group)}/pause`, options);
+    return this.#http.call('POST /api/v1/consumer-groups/:group/queues/:queue/pause', {
+      params: groupOf(queue, group),
+      body: options,
+    });
   }
 
   /** Ends the pause of a group. A pause of its queue stays. */
   async resumeGroup(queue: string, group: string | null): Promise<FlowControlChange> {
-    return this.#http.write('POST', `${groupPath(queue, group)}/resume`);
+    return this.#http.call('POST /api/v1/consumer-groups/:group/queues/:queue/resume', {
+      params: groupOf(queue, group),
+    });
   }
 
   /** Stops delivery from one partition to one group. Both must exist. */
@@ -165,7 +125,10 @@ export class QueueOperations {
     partition: string,
     options: PauseOptions = {},
   ): Promise<PartitionPauseChange> {
-    return this.#http.write('POST', partitionPath(queue, group, partition, '/pause'), options);
+    return this.#http.call(
+      'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/pause',
+      { params: { ...groupOf(queue, group), partition }, body: options },
+    );
   }
 
   /** Ends the pause of a partition. A pause of its group or queue stays. */
@@ -174,7 +137,10 @@ export class QueueOperations {
     group: string | null,
     partition: string,
   ): Promise<PartitionPauseChange> {
-    return this.#http.write('POST', partitionPath(queue, group, partition, '/resume'));
+    return this.#http.call(
+      'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/resume',
+      { params: { ...groupOf(queue, group), partition } },
+    );
   }
 
   /** Ends all backoffs of a group and the pauses of `pauseOnFailure`, so that its failed messages are delivered now. */
@@ -184,17 +150,22 @@ export class QueueOperations {
     ...extra: never[]
   ): Promise<RetryGroupResult> {
     refuseExtra('retryGroup()', extra, 'repair() retries one partition');
-    return this.#http.write('POST', `${groupPath(queue, group)}/retry`);
+    return this.#http.call('POST /api/v1/consumer-groups/:group/queues/:queue/retry', {
+      params: groupOf(queue, group),
+    });
   }
 
   /** Stops delivery to every group of a queue. Pushes go on. */
   async pauseQueue(queue: string, options: PauseOptions = {}): Promise<FlowControlChange> {
-    return this.#http.write('POST', api`/resources/queues/${queue}/pause`, options);
+    return this.#http.call('POST /api/v1/resources/queues/:queue/pause', {
+      params: { queue },
+      body: options,
+    });
   }
 
   /** Ends the pause of a queue. The pauses of its groups stay. */
   async resumeQueue(queue: string): Promise<FlowControlChange> {
-    return this.#http.write('POST', api`/resources/queues/${queue}/resume`);
+    return this.#http.call('POST /api/v1/resources/queues/:queue/resume', { params: { queue } });
   }
 
   /**
@@ -212,26 +183,32 @@ export class QueueOperations {
     ...extra: never[]
   ): Promise<RepairResult> {
     refuseExtra('repair()', extra, 'an offset belongs in the options');
-    return this.#http.write('POST', partitionPath(queue, group, partition, '/repair'), options);
+    return this.#http.call(
+      'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/repair',
+      { params: { ...groupOf(queue, group), partition }, body: options },
+    );
   }
 
   /** Removes the messages of a queue, and keeps its options and groups. `dryRun` only counts them. */
   async purgeQueue(
     queue: string,
-    options: { deadLetters?: boolean | undefined; dryRun?: boolean | undefined } = {},
+    options: BodyOf<'POST /api/v1/resources/queues/:queue/purge'> = {},
     ...extra: never[]
   ): Promise<PurgeQueueResult> {
     refuseOtherOptions('purgeQueue()', [options, ...extra], ['deadLetters', 'dryRun']);
-    return this.#http.write('POST', api`/resources/queues/${queue}/purge`, options);
+    return this.#http.call('POST /api/v1/resources/queues/:queue/purge', {
+      params: { queue },
+      body: options,
+    });
   }
 
   /** Counts what each queue holds under a partition name, which is what {@link erasePartition} would remove. */
   async findEntity(
     name: string,
-    params?: { queue?: string | undefined; limit?: number | undefined },
+    params?: Omit<QueryOf<'GET /api/v1/find/entity'>, 'name'>,
   ): Promise<FoundEntity> {
-    const path = api`/find/entity` + queryString({ ...params, name });
-    return this.#http.send({ method: 'GET', path, repeat: 'safe', waitMs: ENTITY_SEARCH_MS });
+    const query = { ...params, name };
+    return this.#http.call('GET /api/v1/find/entity', { query, waitMs: ENTITY_SEARCH_MS });
   }
 
   /** Changes the filter of a group for later pushes. With `start`, a missing group is created. */
@@ -242,18 +219,16 @@ export class QueueOperations {
     options: { start?: 'now' | 'all' } = {},
   ): Promise<void> {
     refuseOtherOptions('setFilter()', [options], ['start']);
-    await this.#http.write('POST', api`/consumer-groups/${group}/subscription`, {
-      queue,
-      where,
-      ...options,
+    await this.#http.call('POST /api/v1/consumer-groups/:group/subscription', {
+      params: { group },
+      body: { queue, where, ...options },
     });
   }
 
   /** The normal form of a filter as text. Rejects with `bad_where` if it is not valid. */
   async checkFilter(where: Where): Promise<string> {
-    const body = JSON.stringify({ where });
-    const request = { method: 'POST', path: api`/configure/check`, body, repeat: 'safe' } as const;
-    return (await this.#http.send<{ where: string }>(request)).where;
+    const call = { body: { where }, repeat: 'safe' } as const;
+    return (await this.#http.call('POST /api/v1/configure/check', call)).where!;
   }
 
   /**
@@ -271,27 +246,19 @@ export class QueueOperations {
       keepCopies === undefined ? args : [others, ...args.slice(1)],
       'findEntity() counts without erasing',
     );
-    const path = named(api`/resources/queues/${queue}/partitions`, ['partition', partition], '', {
-      keepCopies: keepCopies || undefined,
+    return this.#http.call('DELETE /api/v1/resources/queues/:queue/partitions/:partition', {
+      params: { queue, partition },
+      query: { keepCopies: keepCopies || undefined },
+      waitMs: ENTITY_SEARCH_MS,
     });
-    return this.#http.send({ method: 'DELETE', path, repeat: 'keyed', waitMs: ENTITY_SEARCH_MS });
   }
 
   /** Makes every member clear removed data from its files. Repeat it with the result's `index` until it is `done`. */
   async clearDisks(index?: number): Promise<ClearDisksStatus> {
-    return this.#http.write('POST', api`/system/clear-disks`, { index });
+    return this.#http.call('POST /api/v1/system/clear-disks', { body: { index } });
   }
 }
 
-function partitionPath(
-  queue: string,
-  group: string | null,
-  partition: string,
-  action: string,
-): string {
-  return named(`${groupPath(queue, group)}/partitions`, ['partition', partition], action);
-}
-
-function groupPath(queue: string, group: string | null): string {
-  return api`/consumer-groups/${group ?? QUEUE_MODE}/queues/${queue}`;
+function groupOf(queue: string, group: string | null): { queue: string; group: string } {
+  return { queue, group: group ?? QUEUE_MODE };
 }

@@ -103,7 +103,7 @@ export interface Routes {
   'GET /api/v1/kafka/groups/:group': { response: KafkaGroupDetail };
   'GET /api/v1/resources/queues/:queue/partitions': {
     query: 'limit' | 'after' | 'name' | 'search';
-    response: PartitionRows;
+    response: PartitionPage;
   };
   'GET /api/v1/consumer-groups/:group/queues/:queue/partitions': {
     query: 'limit' | 'after' | 'name' | 'search' | 'sort' | 'consistent';
@@ -281,20 +281,6 @@ export interface Routes {
   'GET /api/v1/system/kv-timers': { response: StateSwitches };
   'POST /api/v1/system/kv-timers': { body: SwitchesBody; response: StateSwitches };
   'POST /api/v1/locks': { body: LocksBody; response: LocksResponse };
-  'POST /api/v1/ephemeral/push': { body: EphemeralPushBody; response: EphemeralPushAnswer };
-  'GET /api/v1/ephemeral/pop': {
-    query:
-      | 'queue'
-      | 'partition'
-      | 'group'
-      | 'batch'
-      | 'wait'
-      | 'timeout'
-      | 'commitOnDelivery'
-      | 'autoAck';
-    response: EphemeralPopAnswer;
-  };
-  'POST /api/v1/ephemeral/ack': { body: EphemeralAckBody; response: EphemeralAckAnswer };
   'POST /api/v1/ephemeral/configure': {
     body: EphemeralConfigureBody;
     response: EphemeralConfigureAnswer;
@@ -302,7 +288,7 @@ export interface Routes {
   'POST /api/v1/ephemeral/reset': {
     query: 'allNodes';
     body: EphemeralResetBody;
-    response: EphemeralReset;
+    response: EphemeralResetAnswer;
   };
   'DELETE /api/v1/ephemeral/queue/:queue': { response: EphemeralDeleteAnswer };
   'GET /api/v1/ephemeral/queues': {
@@ -315,9 +301,6 @@ export interface Routes {
   };
   'GET /api/v1/system/ephemeral': { response: EphemeralSwitch };
   'POST /api/v1/system/ephemeral': { body: MaintenanceBody; response: EphemeralSwitch };
-  'POST /api/v1/ephemeral/_adopt': { response: Error };
-  'POST /api/v1/ephemeral/_leaving': { response: Error };
-  'GET /api/v1/ephemeral/_ready': { response: Error };
   'GET /api/v1/system/maintenance': { response: MaintenanceAnswer };
   'POST /api/v1/system/maintenance': { body: MaintenanceBody; response: MaintenanceAnswer };
   'GET /api/v1/system/maintenance/pop': { response: PopMaintenanceAnswer };
@@ -326,7 +309,7 @@ export interface Routes {
   'GET /api/v1/resources/quota': { query: 'tenant'; response: TenantAnswer };
   'POST /api/v1/system/quota': { body: QuotaBody; response: QuotaAnswer };
   'POST /api/v1/system/quotas': { body: QuotaBody; response: QuotaAnswer };
-  'GET /api/v1/system/tenants': { query: 'limit' | 'offset'; response: TenantList };
+  'GET /api/v1/system/tenants': { query: 'limit' | 'offset'; response: TenantListAnswer };
   'DELETE /api/v1/resources/tenant': { query: 'tenant'; response: TenantDeletedAnswer };
   'GET /api/v1/resources/state-budget': { response: StateBudget };
   'POST /api/v1/tokens': { body: TokenBody; response: ClientToken };
@@ -461,6 +444,8 @@ export interface ClusterMember {
   readonly raft: string;
   /** `host:port`; empty when it is not known. */
   readonly http: string;
+  /** Highest log index known to be on the member’s disk. */
+  readonly matched?: number | null;
   /** Log entries by which the member lags behind. */
   readonly lag: number | null;
   /** Milliseconds since the leader last heard from the member. */
@@ -470,6 +455,8 @@ export interface ClusterMember {
   readonly identityRefused: boolean;
   readonly receivesSnapshot: boolean;
   readonly catchUp?: CatchUp;
+  /** The highest cluster version that the member reports; null while it is not connected. */
+  readonly supportedVersion?: number | null;
 }
 
 /** The cluster as one member sees it. */
@@ -490,9 +477,12 @@ export interface ConfiguredQueue {
   readonly configured: true;
   /** Says that encryption was turned off, or names a retry option that does not take effect. */
   readonly warning?: string;
+  readonly queueId?: string;
+  readonly partitionId?: null;
   readonly queue: string;
   readonly namespace: string;
   readonly task: string;
+  readonly storage?: 'segments';
   readonly options: QueueOptions;
   readonly catchingUp?: boolean;
   readonly route?: QueueRoute;
@@ -1102,16 +1092,28 @@ export interface Membership {
    * unknown.
    */
   readonly source: 'leader' | 'follower';
+  readonly viewAgeMs?: number;
   /** 0 when there is no leader. */
   readonly leader: number;
   readonly term: number;
+  /** Features up to this version are available. */
+  readonly clusterVersion?: number;
   readonly voters: number[];
   readonly learners: number[];
+  readonly joint?: null;
+  readonly membershipIndex?: number;
+  readonly membershipCommitted?: boolean;
+  readonly changeInFlight?: boolean;
+  readonly lastLogIndex?: number;
+  readonly committedIndex?: number;
+  readonly liveWithinMs?: number;
+  readonly promoteMaxLag?: number;
   readonly members: ClusterMember[];
 }
 
 /** The mode of a group. */
 export interface ModeState {
+  readonly success?: true;
   readonly queue: string;
   readonly consumerGroup: string;
   readonly mode: 'ordered' | 'pop';
@@ -1120,8 +1122,17 @@ export interface ModeState {
   /** Names a retry option that does not take effect. */
   readonly warning?: string;
   readonly state: 'active' | 'draining';
+  /** When the last drain timed out and left the mode unchanged; otherwise null. */
+  readonly drainTimedOutAt?: string | null;
   readonly version: number;
-  readonly inFlight: { readonly leased: number; readonly waiting: number };
+  readonly inFlight: {
+    readonly leased: number;
+    readonly waiting: number;
+    /** Acknowledged messages that follow an unacknowledged one. */
+    readonly holes?: number;
+    readonly partitions?: number;
+    readonly latestDeadline?: string | null;
+  };
   /** The options of a group in pop mode. */
   readonly options: PopModeOptions;
   /** The options that were set for this group. The others follow defaults. */
@@ -1596,6 +1607,7 @@ export type QueueStatus = {
     /** Id of a partition. A re-created partition gets a new id. */
     id: string;
     name: string;
+    createdAt?: string;
     messages: {
       total: number;
       pending: number;
@@ -1603,6 +1615,17 @@ export type QueueStatus = {
       completed: number;
       deadLetter: number;
     };
+    stats?: {
+      total: number;
+      pending: number;
+      processing: number;
+      completed: number;
+      deadLetter: number;
+    };
+    cursor?: { totalConsumed: number; batchesConsumed: number };
+    lastActivity?: string | null;
+    oldestMessage?: string | null;
+    newestMessage?: string | null;
     retainedBytes: number;
   }[];
   partitionCount: number;
@@ -1795,6 +1818,9 @@ export interface StateSwitches {
   kvEnabled: boolean;
   timersScheduleEnabled: boolean;
   timersFireEnabled: boolean;
+  quotaTenants?: 0;
+  quotaAgeMs?: null;
+  quotaHot?: 0;
 }
 
 /** The messages pushed in a range, as one point. */
@@ -2000,6 +2026,7 @@ export type TraceRecord = {
   readonly trace_names: readonly string[];
   readonly queue_name: string | null;
   readonly partition_name: string | null;
+  readonly message_payload?: null;
   readonly data: unknown;
 };
 
@@ -2134,6 +2161,10 @@ export type DeadLetterFields = {
   offset: number;
   messageId: string;
   transactionId: string;
+  /** Any JSON value, byte for byte as pushed. */
+  data: unknown;
+  /** Any JSON value, byte for byte as pushed. */
+  payload?: unknown;
   /** Only in a replayed dead letter: the transaction id that it was first pushed with. */
   originalTransactionId?: string;
   /** Absent when the message has none. */
@@ -2159,6 +2190,8 @@ export type FetchedRecordFields = {
   /** Position in the partition, starting at 0. */
   offset: number;
   transactionId: string;
+  /** Any JSON value, byte for byte as pushed. */
+  payload: unknown;
   /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
   lost?: true;
   /** Only in a replayed dead letter: the transaction id that it was first pushed with. */
@@ -2171,6 +2204,11 @@ export type FetchedRecordFields = {
 export type FoundMessageFields = {
   id: string;
   transactionId: string;
+  txnHash?: string;
+  /** Any JSON value, byte for byte as pushed. */
+  data: unknown;
+  /** Any JSON value, byte for byte as pushed. */
+  payload?: unknown;
   /** Only in a replayed dead letter: the transaction id that it was first pushed with. */
   originalTransactionId?: string;
   /** Absent when the message has none. */
@@ -2185,6 +2223,7 @@ export type FoundMessageFields = {
   /** Id of a partition. A re-created partition gets a new id. */
   partitionId: string;
   status: 'pending' | 'processing' | 'completed' | 'dead_letter';
+  queueStatus?: 'pending' | 'processing' | 'completed' | 'dead_letter';
   /** The groups for which a repair has skipped it in the last 90 days. */
   skippedBy?: string[];
   /**
@@ -2196,9 +2235,11 @@ export type FoundMessageFields = {
   queuePath: string;
   namespace: string;
   task: string;
+  queuePriority?: number;
   /** False when the payload was omitted to limit the page size. */
   payloadAvailable: boolean;
   leaseExpiresAt: string | null;
+  segment?: { seq: number; frameIdx: number };
   isEncrypted: boolean;
   /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
   lost?: true;
@@ -2208,6 +2249,7 @@ export type GaugeRange = { avg: Amount; min: Amount; max: Amount; last: Amount }
 
 export type KvRowFields = {
   key: string;
+  value?: unknown;
   /** In the response to a repeated write: the value was too large to be remembered. */
   valueOmitted?: true;
   /** Grows with every write of the key, also across deletion and expiry. */
@@ -2230,68 +2272,7 @@ export type Pause = {
   until: string | null;
 };
 
-export type WorkerRow = {
-  hostname: string;
-  /** The node id. */
-  workerId: number;
-  avgEventLoopLagMs: Amount | null;
-  maxEventLoopLagMs: Amount | null;
-  /** Items of the pushes and acks that it received. */
-  messagesProcessed: number;
-};
-
-export type EphemeralDepth = {
-  queue: string;
-  group: string | null;
-  tier: 'declared' | 'implicit';
-  pending: number;
-  partitionsPending: number;
-  bytes: number;
-  partitions: { partition: string; pending: number; bytes: number }[];
-  groups: {
-    group: string;
-    pending: number;
-    /** Messages dropped before the group acknowledged them. */
-    skipped: number;
-  }[];
-};
-
-export type EphemeralQueueList = {
-  queues: {
-    queue: string;
-    tier: 'declared' | 'implicit';
-    /** Number of messages. */
-    depth: number;
-    /** Total payload size. */
-    bytes: number;
-    /** Partitions that have messages. */
-    partitions: number;
-    groups: number;
-    drops: { bounds: number; ttl: number; retry: number };
-    /** The options in effect on this node. */
-    options: {
-      maxBytes: number;
-      maxLength: number;
-      policy: 'reject' | 'dropOldest';
-      ttlSeconds: number;
-      leaseSeconds: number;
-      retryLimit: number;
-      windowBuffer: { ms: number; count: number } | null;
-    };
-    /** The options that were declared; only if asked for. */
-    ownOptions?: EphemeralOptions;
-  }[];
-  count: number;
-  /**
-   * Memory used by the ephemeral queues of this node. With tenants or grants, the sum of `bytes` of the
-   * listed queues.
-   */
-  cellBytes: number;
-};
-
-export type EphemeralReset = { queue: string; dropped: number };
-
-export type GroupRow = {
+export type ListedGroup = {
   name: string;
   topics: string[];
   queueName: string;
@@ -2316,7 +2297,7 @@ export type GroupRow = {
    * With `totals=true`, and whenever the group has messages in partitions without a cursor, which it also
    * covers.
    */
-  totals: {
+  totals?: {
     mode: 'ordered' | 'pop';
     /** Includes messages in flight. */
     pending: number;
@@ -2328,96 +2309,84 @@ export type GroupRow = {
   };
 };
 
-export type Health = {
-  status: 'healthy' | 'settling';
-  /** Why the node is not ready. */
-  reason?:
-    | 'starting'
-    | 'stopped'
-    | 'identity_refused'
-    | 'no_leader'
-    | 'leader_unreachable'
-    | 'quorum_lost'
-    | 'apply_lag'
-    | 'catching_up';
-  engine: 'raft';
-  version: string;
-};
-
-export type TenantList = { tenants: TenantAnswer[]; total: number; limit: number; offset: number };
-
-export type MessageDetail = {
+export type ListedQueue = {
   id: string;
-  transactionId: string;
-  /** Any JSON value, byte for byte as pushed. */
-  data: unknown;
-  /** Any JSON value, byte for byte as pushed. */
-  payload: unknown;
-  /** Only in a replayed dead letter: the transaction id that it was first pushed with. */
-  originalTransactionId?: string;
-  /** Absent when the message has none. */
-  headers?: Record<string, string>;
-  traceId: string | null;
-  producerSub: string | null;
-  createdAt: string;
-  /** Id of a partition. A re-created partition gets a new id. */
-  partitionId: string;
-  partition: string;
+  name: string;
   queue: string;
-  queuePath: string;
   namespace: string;
   task: string;
-  status: 'pending' | 'processing' | 'completed' | 'dead_letter';
-  errorMessage: string | null;
-  retryCount: number;
-  isEncrypted: boolean;
-  /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
-  lost?: true;
-  queueConfig: QueueOptions;
-  mode: {
-    hasQueueMode: boolean;
-    busGroupsCount: number;
-    type: 'none' | 'queue' | 'bus' | 'hybrid';
-  };
-  consumerGroups: {
-    name: string;
-    committed: number;
-    consumed: boolean;
-    leaseExpiresAt: string | null;
-  }[];
-};
-
-export type Overview = {
-  queues: number;
+  storage: 'segments';
   partitions: number;
-  namespaces: number;
-  tasks: number;
+  segments: { segments: number; messages: number };
+  /** `pending` excludes leased messages. */
   messages: {
     total: number;
     pending: number;
     processing: number;
     completed: number;
-    failed: number;
     deadLetter: number;
     /** `pending` may be too low. That of each group is exact. */
     pendingIsLowerBound?: true;
   };
-  lag: {
-    /** Seconds. */
-    time: { avg: number; median: number; min: number; max: number };
-    offset: { avg: number; median: number; min: number; max: number };
-  };
-  timestamp: string;
-  statsAge: 0;
+  route?: QueueRoute;
+  retainedBytes: number;
+  options: QueueOptions;
+  createdAt: string;
+  /** With `totals=true`: age of the oldest pending message. */
+  lagSeconds?: number;
+  oldestPendingAt?: string | null;
+  partitionsWithLag?: number;
+  /** With `totals=true`: groups that read the queue. */
+  groups?: number;
 };
 
-export type PartitionRows = {
-  partitions: PartitionRow[];
-  /** `after` of the next page; null on the last page. */
-  next: string | null;
+export type ListedQueues = {
+  queues: ListedQueue[];
+  kvRows: number;
+  /** 0 for a token with grants. */
+  kvBytes: number;
+  timerRows: number;
+  timerBytes: number;
+  /** With `totals=true`: queues that match, on all pages. */
+  total?: number;
 };
 
-export type QueueDetail = {
+export type WorkerRow = {
+  hostname: string;
+  /** The node id. */
+  workerId: number;
+  avgEventLoopLagMs: Amount | null;
+  maxEventLoopLagMs: Amount | null;
+  /** Items of the pushes and acks that it received. */
+  messagesProcessed: number;
+};
+
+type ExtendAnswer = {
+  /** As given in the path. */
+  leaseId: string;
+  success: boolean;
+  /** Number of partitions whose lease was extended. */
+  renewed: number;
+  newExpiresAt: string | null;
+  expiresAt: string | null;
+  lease_expires_at: string | null;
+  /** Only when the lease id is a receipt. */
+  code?: string;
+};
+
+type CheckResult = {
+  valid: true;
+  /** The normal form of `where`. */
+  where?: string;
+  /** Only for `configure`. */
+  queueExists?: boolean;
+};
+
+type KafkaConfigsResult = { configured: true };
+
+type QueueListing = ListedQueues | { queues: ShortRow[]; stats: 'lanes' };
+
+type QueueDetail = {
   route?: QueueRoute;
   id: string;
   name: string;
@@ -2425,6 +2394,7 @@ export type QueueDetail = {
   task: string;
   createdAt: string;
   options: QueueOptions;
+  partitions: PartitionRow[];
   segments: { segments: number; messages: number };
   totals: {
     total: number;
@@ -2453,73 +2423,6 @@ export type QueueDetail = {
   /** Total number of partitions, when the page does not show them all. */
   partitionCount?: number;
 };
-
-export type QueueList = {
-  queues: QueueRow[];
-  kvRows: number;
-  /** 0 for a token with grants. */
-  kvBytes: number;
-  timerRows: number;
-  timerBytes: number;
-  /** With `totals=true`: queues that match, on all pages. */
-  total: number;
-};
-
-export type QueueRow = {
-  id: string;
-  name: string;
-  queue: string;
-  namespace: string;
-  task: string;
-  storage: 'segments';
-  partitions: number;
-  segments: { segments: number; messages: number };
-  /** `pending` excludes leased messages. */
-  messages: {
-    total: number;
-    pending: number;
-    processing: number;
-    completed: number;
-    deadLetter: number;
-    /** `pending` may be too low. That of each group is exact. */
-    pendingIsLowerBound?: true;
-  };
-  route?: QueueRoute;
-  retainedBytes: number;
-  options: QueueOptions;
-  createdAt: string;
-  /** With `totals=true`: age of the oldest pending message. */
-  lagSeconds: number;
-  oldestPendingAt?: string | null;
-  partitionsWithLag?: number;
-  /** With `totals=true`: groups that read the queue. */
-  groups: number;
-};
-
-type ExtendAnswer = {
-  /** As given in the path. */
-  leaseId: string;
-  success: boolean;
-  /** Number of partitions whose lease was extended. */
-  renewed: number;
-  newExpiresAt: string | null;
-  expiresAt: string | null;
-  lease_expires_at: string | null;
-  /** Only when the lease id is a receipt. */
-  code?: string;
-};
-
-type CheckResult = {
-  valid: true;
-  /** The normal form of `where`. */
-  where?: string;
-  /** Only for `configure`. */
-  queueExists?: boolean;
-};
-
-type KafkaConfigsResult = { configured: true };
-
-type QueueListing = QueueList | { queues: ShortRow[]; stats: 'lanes' };
 
 type DeleteQueueAnswer =
   | { deleted: true; existed: true; queue: string }
@@ -2572,6 +2475,30 @@ type TaskList = {
       pendingIsLowerBound?: true;
     };
   }[];
+};
+
+type Overview = {
+  queues: number;
+  partitions: number;
+  namespaces: number;
+  tasks: number;
+  messages: {
+    total: number;
+    pending: number;
+    processing: number;
+    completed: number;
+    failed: number;
+    deadLetter: number;
+    /** `pending` may be too low. That of each group is exact. */
+    pendingIsLowerBound?: true;
+  };
+  lag: {
+    /** Seconds. */
+    time: { avg: number; median: number; min: number; max: number };
+    offset: { avg: number; median: number; min: number; max: number };
+  };
+  timestamp: string;
+  statsAge: 0;
 };
 
 type BusiestPartitions = {
@@ -2627,6 +2554,47 @@ type DeletedMessage = {
   deleted: number;
 };
 
+type MessageDetail = {
+  id: string;
+  transactionId: string;
+  /** Any JSON value, byte for byte as pushed. */
+  data: unknown;
+  /** Any JSON value, byte for byte as pushed. */
+  payload: unknown;
+  /** Only in a replayed dead letter: the transaction id that it was first pushed with. */
+  originalTransactionId?: string;
+  /** Absent when the message has none. */
+  headers?: Record<string, string>;
+  traceId: string | null;
+  producerSub: string | null;
+  createdAt: string;
+  /** Id of a partition. A re-created partition gets a new id. */
+  partitionId: string;
+  partition: string;
+  queue: string;
+  queuePath: string;
+  namespace: string;
+  task: string;
+  status: 'pending' | 'processing' | 'completed' | 'dead_letter';
+  errorMessage: string | null;
+  retryCount: number;
+  isEncrypted: boolean;
+  /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
+  lost?: true;
+  queueConfig: QueueOptions;
+  mode: {
+    hasQueueMode: boolean;
+    busGroupsCount: number;
+    type: 'none' | 'queue' | 'bus' | 'hybrid';
+  };
+  consumerGroups: {
+    name: string;
+    committed: number;
+    consumed: boolean;
+    leaseExpiresAt: string | null;
+  }[];
+};
+
 type DeadLetterSearchStep = {
   messages: DeadLetterFields[];
   /** The `cursor` of the next step; null after the last. A step may find nothing. */
@@ -2655,7 +2623,7 @@ type DeadLetterPurgeStep = {
   next: string | null;
 };
 
-type GroupList = GroupRow[];
+type GroupList = ListedGroup[];
 
 type GroupDetail = Record<
   string,
@@ -2733,6 +2701,14 @@ type SeekAnswer = {
   revoked?: number;
   /** Pop mode: messages that were acknowledged out of order. Those after the target are delivered again. */
   clearedSettled?: number;
+};
+
+type PartitionPage = {
+  queue: string;
+  partitionCount: number;
+  partitions: PartitionRow[];
+  /** `after` of the next page; null on the last page. */
+  next: string | null;
 };
 
 type InFlightAnswer = {
@@ -3111,34 +3087,9 @@ type KvPage = { rows: KvRowFields[]; truncated: boolean; nextAfter: string | nul
 
 type LocksResponse = { results: LockResult[] };
 
-type EphemeralPushAnswer = { pushed: number };
-
-type EphemeralPopAnswer = {
-  queue: string;
-  messages: {
-    /** Opaque id, used to acknowledge the message. */
-    id: string;
-    partition: string;
-    /** Any JSON value, byte for byte as pushed. */
-    payload: unknown;
-    /** Earlier deliveries to this group that were not completed. */
-    attempts: number;
-  }[];
-};
-
-type EphemeralAckAnswer = {
-  results: {
-    id: string;
-    /**
-     * `acked`: the message will not be delivered again (a failed one was dropped). `redelivered`: it is
-     * available again immediately. `stale`: the id was issued by another node start. `unknown`: the group
-     * holds no lease on it.
-     */
-    outcome: 'acked' | 'redelivered' | 'stale' | 'unknown';
-  }[];
-};
-
 type EphemeralConfigureAnswer = { queue: string; options: EphemeralOptions; declared: true };
+
+type EphemeralResetAnswer = { queue: string; dropped: number };
 
 type EphemeralDeleteAnswer = {
   queue: string;
@@ -3148,97 +3099,59 @@ type EphemeralDeleteAnswer = {
   declared: boolean;
 };
 
+type EphemeralQueueList = {
+  queues: {
+    queue: string;
+    tier: 'declared' | 'implicit';
+    /** Number of messages. */
+    depth: number;
+    /** Total payload size. */
+    bytes: number;
+    /** Partitions that have messages. */
+    partitions: number;
+    groups: number;
+    drops: { bounds: number; ttl: number; retry: number };
+    /** The options in effect on this node. */
+    options: {
+      maxBytes: number;
+      maxLength: number;
+      policy: 'reject' | 'dropOldest';
+      ttlSeconds: number;
+      leaseSeconds: number;
+      retryLimit: number;
+      windowBuffer: { ms: number; count: number } | null;
+    };
+    /** The options that were declared; only if asked for. */
+    ownOptions?: EphemeralOptions;
+  }[];
+  count: number;
+  /**
+   * Memory used by the ephemeral queues of this node. With tenants or grants, the sum of `bytes` of the
+   * listed queues.
+   */
+  cellBytes: number;
+};
+
+type EphemeralDepth = {
+  queue: string;
+  group: string | null;
+  tier: 'declared' | 'implicit';
+  pending: number;
+  partitionsPending: number;
+  bytes: number;
+  partitions: { partition: string; pending: number; bytes: number }[];
+  groups: {
+    group: string;
+    pending: number;
+    /** Messages dropped before the group acknowledged them. */
+    skipped: number;
+  }[];
+};
+
 type EphemeralSwitch = {
   ephemeralEnabled: boolean;
   /** Every node applies the change. Only in responses to changes. */
   mirrored?: true;
-};
-
-type Error = {
-  /** What was wrong, and what to send instead. */
-  error: string;
-  /** Stable error code. Match on this, not on the text. */
-  code:
-    | 'bad_body'
-    | 'bad_request'
-    | 'encryption_required'
-    | 'encryption_key_missing'
-    | 'ephemeral_bad_request'
-    | 'kv_bad_request'
-    | 'locks_bad_request'
-    | 'timers_bad_request'
-    | 'bad_where'
-    | 'where_mismatch'
-    | 'queue_not_found'
-    | 'source_not_found'
-    | 'bad_source'
-    | 'route_loop'
-    | 'too_many_sources'
-    | 'too_many_readers'
-    | 'reading_queue'
-    | 'not_supported'
-    | 'invalid_request'
-    | 'unauthorized'
-    | 'ephemeral_quota_exceeded'
-    | 'forbidden'
-    | 'scope_denied'
-    | 'scope_invalid'
-    | 'client_blocked'
-    | 'internal_only'
-    | 'feature_gated'
-    | 'quota_exceeded'
-    | 'storage_quota_exceeded'
-    | 'timer_horizon_exceeded'
-    | 'ephemeral_queue_not_found'
-    | 'kafka_group_not_found'
-    | 'schedule_not_found'
-    | 'job_not_found'
-    | 'pool_not_found'
-    | 'key_unknown'
-    | 'no_such_route'
-    | 'method_not_allowed'
-    | 'link_conflict'
-    | 'feed_reset'
-    | 'job_not_held'
-    | 'has_readers'
-    | 'has_copies'
-    | 'key_ambiguous'
-    | 'body_too_large'
-    | 'name_too_long'
-    | 'payload_too_large'
-    | 'too_large'
-    | 'unsupported_encoding'
-    | 'overloaded'
-    | 'queue_full'
-    | 'rate_limited'
-    | 'client_rate_limited'
-    | 'internal'
-    | 'result_not_kept'
-    | 'retry'
-    | 'no_leader'
-    | 'timeout'
-    | 'outcome_unknown'
-    | 'maintenance'
-    | 'standby'
-    | 'cluster_version'
-    | 'jwks_unavailable'
-    | 'not_configured'
-    | 'shutting_down'
-    | 'ephemeral_disabled'
-    | 'timers_disabled'
-    | 'kv_disabled'
-    | 'ephemeral_unavailable'
-    | 'owner_moved'
-    | 'ephemeral_forward_failed'
-    | 'encryption_key_mismatch'
-    | 'storage_full'
-    | 'state_full';
-  /** Of KV, locks and timers: the rule that was broken. */
-  reason?: string;
-  /** With 401, 403 or a `reason`: what to send instead. */
-  detail?: string;
-  /** The leader’s address, when relevant. */
-  leader?: string;
 };
 
 type MaintenanceAnswer = {
@@ -3309,6 +3222,8 @@ type TenantAnswer = {
     usage: { queries: number };
   };
 };
+
+type TenantListAnswer = { tenants: TenantAnswer[]; total: number; limit: number; offset: number };
 
 type TenantDeletedAnswer = {
   success: true;
@@ -3490,6 +3405,23 @@ type LogHoldList = {
 
 /** Whether the log had a hold of this name. */
 type RemovedLogHold = { name: string; removed: boolean };
+
+type Health = {
+  status: 'healthy' | 'settling';
+  /** Why the node is not ready. */
+  reason?:
+    | 'starting'
+    | 'stopped'
+    | 'identity_refused'
+    | 'no_leader'
+    | 'leader_unreachable'
+    | 'quorum_lost'
+    | 'apply_lag'
+    | 'catching_up';
+  engine: 'raft';
+  version: string;
+  raft: RaftView;
+};
 
 type Liveness = { status: 'alive' | 'stopped' };
 
@@ -4464,31 +4396,6 @@ type SwitchesBody = {
 };
 
 type LocksBody = readonly LockOperation[] | { readonly operations: readonly LockOperation[] };
-
-type EphemeralPushBody = {
-  /** At most 512 bytes, no control characters. */
-  readonly queue: string;
-  /** Absent, null and "" mean `Default`. */
-  readonly partition?: string | null | undefined;
-  readonly messages: readonly {
-    /** Any JSON value. Delivered byte for byte as sent. */
-    readonly payload: unknown;
-  }[];
-};
-
-type EphemeralAckBody = {
-  /** At most 512 bytes, no control characters. */
-  readonly queue: string;
-  /** The group used in the pop. Omit it if the pop had none. */
-  readonly group?: string | null | undefined;
-  readonly acks: readonly {
-    /** Opaque id, used to acknowledge the message. */
-    readonly id: string;
-    readonly status?: 'completed' | 'failed' | 'retry' | null | undefined;
-    /** Not stored. It needs a `status`. */
-    readonly error?: unknown;
-  }[];
-};
 
 type EphemeralConfigureBody = {
   /** At most 512 bytes, no control characters. */

@@ -1,8 +1,8 @@
 // Pauses a worker's group or a key of its pool, when its handler throws a `PauseGroupError` or a `PauseKeyError`.
 
+import type { PauseOptions } from '../admin/queue-operations.ts';
 import type { Connection } from '../core/connection.ts';
 import type { QueenError } from '../errors.ts';
-import { api } from '../http/paths.ts';
 import { describeError, pauseOf } from './failure.ts';
 import type { Message } from './message.ts';
 import type { PopSettings } from './pop.ts';
@@ -37,10 +37,9 @@ export class GroupPauses {
     this.epoch += 1;
     try {
       if (scope === 'group')
-        await this.#connection.http.write(
-          'POST',
-          `${await this.#groupPath(messages[0]!)}/pause`,
-          pause,
+        await this.#connection.http.call(
+          'POST /api/v1/consumer-groups/:group/queues/:queue/pause',
+          { params: await this.#groupOf(messages[0]!), body: pause },
         );
       else
         // In pop mode a batch may span partitions.
@@ -56,14 +55,20 @@ export class GroupPauses {
     this.epoch += 1;
   }
 
-  async #pauseKey(message: Message, pause: object): Promise<void> {
+  async #pauseKey(message: Message, pause: PauseOptions): Promise<void> {
     const { http, log } = this.#connection;
-    const path = await this.#groupPath(message, message.partition);
+    const params = { ...(await this.#groupOf(message)), partition: message.partition };
     try {
-      await http.write('POST', `${path}/pause-key`, pause);
+      await http.call(
+        'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/pause-key',
+        { params, body: pause },
+      );
     } catch (error) {
       if ((error as QueenError).code !== 'pool_not_found') throw error;
-      await http.write('POST', `${path}/pause`, pause);
+      await http.call(
+        'POST /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/pause',
+        { params, body: pause },
+      );
       if (this.#hasReportedNoPool) return;
       this.#hasReportedNoPool = true;
       log('error', 'the group is in no pool, so a PauseKeyError pauses only its partition', {
@@ -73,16 +78,14 @@ export class GroupPauses {
     }
   }
 
-  /** The path of a message's group in its queue, or in a partition. */
-  async #groupPath(message: Message, partition?: string): Promise<string> {
+  async #groupOf(message: Message): Promise<{ queue: string; group: string }> {
     const { consumerGroup: group, partitionId, transactionId } = message;
-    const { http } = this.#connection;
+    if (this.#settings.queue !== undefined) return { queue: this.#settings.queue, group };
     // A worker that pops by labels is not told the queue of a message.
-    const queue =
-      this.#settings.queue ??
-      (await http.get<{ queue: string }>(api`/messages/${partitionId}/${transactionId}`)).queue;
-    return partition === undefined
-      ? api`/consumer-groups/${group}/queues/${queue}`
-      : api`/consumer-groups/${group}/queues/${queue}/partitions/${partition}`;
+    const { queue } = await this.#connection.http.call(
+      'GET /api/v1/messages/:partitionId/:transactionId',
+      { params: { partitionId, transactionId } },
+    );
+    return { queue, group };
   }
 }

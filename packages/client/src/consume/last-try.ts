@@ -1,9 +1,7 @@
 // A batch handler does not say which message made it throw. Before the broker gives up on the whole batch, each
 // message is tried alone. This file finds out when that is, and remembers how far it has come.
 
-import type { Explanation, ModeState } from '../admin/responses.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api } from '../http/paths.ts';
 import { lookUpOptions } from '../queue/queue-options.ts';
 import { QUEUE_MODE } from './acks.ts';
 import type { Message } from './message.ts';
@@ -75,8 +73,9 @@ export class LastTries {
     const limit = Math.min(options.retryLimit, (options.maxDeliveries ?? Infinity) - 1);
     // The attempt also counts expired leases, so it only bounds the failures.
     if (first.deliveryAttempt < limit) return undefined;
-    const { failures } = await this.#http.get<Explanation>(
-      api`/consumer-groups/${group}/queues/${queue}/partitions/${first.partition}/explain`,
+    const { failures } = await this.#http.call(
+      'GET /api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/explain',
+      { params: { group, queue, partition: first.partition } },
     );
     if (failures.failed < limit) return undefined;
     // A `dlq` ack would take the place of the pause.
@@ -91,8 +90,11 @@ export class LastTries {
     group: string,
     messages: readonly Message[],
   ): Promise<LastTry | undefined> {
-    const path = api`/consumer-groups/${group}/queues/${queue}/mode`;
-    const { retryLimit, maxDeliveries } = (await this.#http.get<ModeState>(path)).options;
+    const { options } = await this.#http.call(
+      'GET /api/v1/consumer-groups/:group/queues/:queue/mode',
+      { params: { group, queue } },
+    );
+    const { retryLimit, maxDeliveries } = options;
     const isLast = ({ failureCount = 0, deliveryAttempt }: Message): boolean =>
       failureCount >= retryLimit || (maxDeliveries > 0 && deliveryAttempt >= maxDeliveries);
     return messages.some(isLast) ? BROKER_DECIDES : undefined;

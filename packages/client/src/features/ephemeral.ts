@@ -7,6 +7,7 @@ import type { QueenError } from '../errors.ts';
 import { aborted } from '../http/http-client.ts';
 import type { Request } from '../http/http-client.ts';
 import { api, queryString } from '../http/paths.ts';
+import type { BodyOf, ResponseOf } from '../http/routes.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { identifier, knownKeys, listOf, nonEmpty } from '../input/arguments.ts';
 import { otherKeys, refuseIgnored, wouldIgnore } from '../input/ignored-input.ts';
@@ -52,15 +53,7 @@ interface Reach {
 }
 
 /** The options of an ephemeral queue. One that is left out has its default. */
-export interface EphemeralOptions {
-  readonly maxBytes?: number;
-  readonly maxLength?: number;
-  readonly policy?: 'reject' | 'dropOldest';
-  readonly ttlSeconds?: number;
-  readonly leaseSeconds?: number;
-  readonly retryLimit?: number;
-  readonly windowBuffer?: { readonly ms: number; readonly count: number };
-}
+export type EphemeralOptions = NonNullable<BodyOf<'POST /api/v1/ephemeral/configure'>['options']>;
 
 /** Options of an ephemeral push. */
 export interface EphemeralPushOptions {
@@ -98,7 +91,6 @@ interface AckFields {
 }
 
 type EphemeralAckTarget = string | ({ readonly id: string } & AckFields);
-type Body = Record<string, unknown>;
 
 interface Address {
   readonly queue: string;
@@ -130,9 +122,14 @@ export class Ephemeral {
   }
 
   /** Declares a queue. */
-  async configure(queue: string, options: EphemeralOptions = {}): Promise<Body> {
+  async configure(
+    queue: string,
+    options: EphemeralOptions = {},
+  ): Promise<ResponseOf<'POST /api/v1/ephemeral/configure'>> {
     knownKeys('an ephemeral queue', options, OPTION_NAMES);
-    return this.#connection.http.write('POST', api`/ephemeral/configure`, { queue, options });
+    return this.#connection.http.call('POST /api/v1/ephemeral/configure', {
+      body: { queue, options },
+    });
   }
 
   /** Pushes one message, whose payload is any JSON value. Ephemeral messages have no ids, headers or delays. */
@@ -259,40 +256,50 @@ export class Ephemeral {
   }
 
   /** The ephemeral queues of the node that is asked, or of all. */
-  async queues({
-    ownOptions,
-    allNodes,
-  }: Reach & { readonly ownOptions?: boolean } = {}): Promise<Body> {
-    return this.#connection.http.get(
-      api`/ephemeral/queues` + queryString({ ownOptions, allNodes }),
-    );
+  async queues({ ownOptions, allNodes }: Reach & { readonly ownOptions?: boolean } = {}): Promise<
+    ResponseOf<'GET /api/v1/ephemeral/queues'>
+  > {
+    return this.#connection.http.call('GET /api/v1/ephemeral/queues', {
+      query: { ownOptions, allNodes },
+    });
   }
 
   /** How much a queue holds on the node that is asked, or on all. */
   async depth(
     queue: string,
     { group, allNodes }: Reach & { readonly group?: string } = {},
-  ): Promise<Body> {
-    return this.#connection.http.get(
-      api`/ephemeral/queues/${queue}/depth` + queryString({ group, allNodes }),
-    );
+  ): Promise<ResponseOf<'GET /api/v1/ephemeral/queues/:queue/depth'>> {
+    return this.#connection.http.call('GET /api/v1/ephemeral/queues/:queue/depth', {
+      params: { queue },
+      query: { group, allNodes },
+    });
   }
 
   /** Drops the messages that a queue has on the node that is asked, or on all. */
-  async reset(queue: string, ...extra: [reach?: Reach]): Promise<Body> {
+  async reset(
+    queue: string,
+    ...extra: [reach?: Reach]
+  ): Promise<ResponseOf<'POST /api/v1/ephemeral/reset'>> {
     const [reach] = extra;
     const isReach = extra.length === 1 && Object.keys(reach ?? {}).join() === 'allNodes';
     if (!isReach)
       refuseExtra('ephemeral.reset()', extra, 'it acts on all partitions and groups of the queue');
-    const path = api`/ephemeral/reset` + queryString({ allNodes: reach?.allNodes });
-    const body = JSON.stringify({ queue });
-    return this.#connection.http.send({ method: 'POST', path, body, repeat: 'unsafe' });
+    return this.#connection.http.call('POST /api/v1/ephemeral/reset', {
+      query: { allNodes: reach?.allNodes },
+      body: { queue },
+      repeat: 'unsafe',
+    });
   }
 
   /** Deletes a queue. */
-  async delete(queue: string, ...extra: never[]): Promise<Body> {
+  async delete(
+    queue: string,
+    ...extra: never[]
+  ): Promise<ResponseOf<'DELETE /api/v1/ephemeral/queue/:queue'>> {
     refuseExtra('ephemeral.delete()', extra, 'it acts on all partitions and groups of the queue');
-    return this.#connection.http.write('DELETE', api`/ephemeral/queue/${queue}`);
+    return this.#connection.http.call('DELETE /api/v1/ephemeral/queue/:queue', {
+      params: { queue },
+    });
   }
 
   async #sendBuffered(
@@ -334,7 +341,7 @@ function payloadOf(message: unknown): unknown {
   refuseCondition(message, 'an ephemeral message');
   const keys = otherKeys(message, [key]);
   if (keys !== undefined) throw wouldIgnore('ephemeral.push()', keys, ENVELOPE_ADVICE);
-  return (message as Body)[key];
+  return (message as Record<string, unknown>)[key];
 }
 
 function pushRequest(address: Address, messagesText: string): Request {

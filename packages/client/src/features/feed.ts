@@ -3,7 +3,6 @@
 import type { FeedEntry, FeedPage } from '../admin/responses.ts';
 import type { Connection } from '../core/connection.ts';
 import { QueenError } from '../errors.ts';
-import { api } from '../http/paths.ts';
 import { knownKeys, timestamp } from '../input/arguments.ts';
 import type { Where } from '../queue/where.ts';
 
@@ -76,16 +75,8 @@ export class Feed<T = unknown> implements AsyncIterable<FeedMessage<T>> {
       // The first request does not wait, so that a retry of it cannot move `now` far.
       const maxWaitMs = isWaiting ? http.longPolls.waitMs(WAIT_MS) : 0;
       const page = await http
-        .send<FeedPage>({
-          method: 'POST',
-          path: api`/feed`,
-          body: JSON.stringify({
-            ...selection,
-            since,
-            from,
-            maxWaitMs,
-            clusterId,
-          }),
+        .call('POST /api/v1/feed', {
+          body: { ...selection, since, from, maxWaitMs, clusterId },
           repeat: 'safe',
           isRead: true,
           affinityKey: 'feed',

@@ -2,7 +2,7 @@
 
 import type { BlockList, ClientToken, KeyList } from '../admin/responses.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api } from '../http/paths.ts';
+import type { BodyOf } from '../http/routes.ts';
 import { knownKeys } from '../input/arguments.ts';
 
 /** The tenant of a caller without one. */
@@ -12,19 +12,9 @@ export const DEFAULT_TENANT = '00000000-0000-0000-0000-000000000001';
 export type Grant = KeyList['keys'][number]['grants'][number];
 
 /** What a key and its tokens may do. */
-export interface KeyPolicy {
-  readonly grants: readonly Grant[];
-  /** Requests a second on each node, for the key and for each subject. */
-  readonly limits?: KeyList['keys'][number]['limits'] | undefined;
-  /** The longest lifetime of a token in seconds. Default: a day. */
-  readonly token_ttl_max_s?: number | undefined;
-}
+export type KeyPolicy = BodyOf<'PUT /api/cp/keys/:keyId/policy'>;
 
-interface NewKey extends KeyPolicy {
-  readonly name: string;
-  /** The tenant. */
-  readonly cluster_id?: string | undefined;
-}
+type NewKey = BodyOf<'POST /api/cp/keys'>;
 
 /** Mints client tokens. The client's `bearerToken` is a key's secret, or an admin's token. */
 export class Tokens {
@@ -40,18 +30,8 @@ export class Tokens {
    * @example
    * const { token } = await queen.tokens.mint({ sub: order.id, ttlSeconds: 600 });
    */
-  mint(options: {
-    readonly sub: string;
-    readonly ttlSeconds?: number | undefined;
-    readonly key?: string | undefined;
-    readonly allow?: readonly Grant[] | undefined;
-  }): Promise<ClientToken> {
-    return this.#http.send({
-      method: 'POST',
-      path: api`/tokens`,
-      body: JSON.stringify(options),
-      repeat: 'safe',
-    });
+  mint(options: BodyOf<'POST /api/v1/tokens'>): Promise<ClientToken> {
+    return this.#http.call('POST /api/v1/tokens', { body: options, repeat: 'safe' });
   }
 }
 
@@ -64,24 +44,27 @@ export class Keys {
   }
 
   /** Creates a key with a random secret. The broker gets only its hash, so it cannot be shown again. */
-  async create(key: NewKey): Promise<{ id: string; secret: string }> {
+  async create(key: Omit<NewKey, 'key_hash'>): Promise<{ id: string; secret: string }> {
     const { secret, key_hash } = await newSecret();
     return { id: (await this.register({ ...key, key_hash })).id, secret };
   }
 
   /** Creates a key whose secret exists already. */
-  register(key: NewKey & { readonly key_hash: string }): Promise<{ id: string; existed: boolean }> {
-    return this.#http.configure('POST', cp`/keys`, key);
+  register(key: NewKey): Promise<{ id: string; existed: boolean }> {
+    return this.#http.call('POST /api/cp/keys', { body: key });
   }
 
   /** The keys of all tenants that are not revoked, oldest first. */
   async list(): Promise<KeyList['keys']> {
-    return (await this.#http.get<KeyList>(cp`/keys`)).keys;
+    return (await this.#http.call('GET /api/cp/keys')).keys;
   }
 
   /** Replaces the whole policy, also for the tokens that exist. */
   async setPolicy(id: string, policy: KeyPolicy): Promise<void> {
-    await this.#http.configure('PUT', cp`/keys/${id}/policy`, policy);
+    await this.#http.call('PUT /api/cp/keys/:keyId/policy', {
+      params: { keyId: id },
+      body: policy,
+    });
   }
 
   /** Gives the key a new secret. The old one works for `graceSeconds` more, and tokens stay valid. */
@@ -91,37 +74,37 @@ export class Keys {
   ): Promise<{ secret: string }> {
     knownKeys('keys.rotate()', options, ['graceSeconds']);
     const { secret, key_hash } = await newSecret();
-    await this.#http.write('POST', cp`/keys/${id}/rotate`, {
-      key_hash,
-      grace_seconds: options.graceSeconds,
+    await this.#http.call('POST /api/cp/keys/:keyId/rotate', {
+      params: { keyId: id },
+      body: { key_hash, grace_seconds: options.graceSeconds },
     });
     return { secret };
   }
 
   /** Ends the key and all its tokens, for good. */
   async revoke(id: string): Promise<void> {
-    await this.#http.write('DELETE', cp`/keys/${id}`);
+    await this.#http.call('DELETE /api/cp/keys/:keyId', { params: { keyId: id } });
   }
 
   /** Refuses the tokens of a subject, and mints none for it. */
   async block(id: string, sub: string, reason?: string): Promise<void> {
-    await this.#http.write('POST', cp`/keys/${id}/blocks`, { sub, reason });
+    await this.#http.call('POST /api/cp/keys/:keyId/blocks', {
+      params: { keyId: id },
+      body: { sub, reason },
+    });
   }
 
   /** Resolves with whether the subject was blocked. */
   async unblock(id: string, sub: string): Promise<boolean> {
-    return (await this.#http.write<{ existed: boolean }>('DELETE', cp`/keys/${id}/blocks/${sub}`))
-      .existed;
+    const params = { keyId: id, sub };
+    return (await this.#http.call('DELETE /api/cp/keys/:keyId/blocks/:sub', { params })).existed;
   }
 
   /** The blocks of a tenant's keys. */
   async blocks(tenant: string = DEFAULT_TENANT): Promise<BlockList['blocks']> {
-    return (await this.#http.get<BlockList>(cp`/clusters/${tenant}/blocks`)).blocks;
+    const params = { tenant };
+    return (await this.#http.call('GET /api/cp/clusters/:tenant/blocks', { params })).blocks;
   }
-}
-
-function cp(...template: Parameters<typeof api>): string {
-  return api(...template).replace('/v1', '/cp');
 }
 
 async function newSecret(): Promise<{ secret: string; key_hash: string }> {

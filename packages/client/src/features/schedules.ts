@@ -104,33 +104,33 @@ export class Schedules {
 
   /** Reads a schedule with its message and its next runs. */
   async get(name: string): Promise<ScheduleDetail> {
-    return this.#http.get(api`/schedules/${name}`);
+    return this.#http.call('GET /api/v1/schedules/:name', { params: { name } });
   }
 
   /** Lists schedules by name, without their payloads. */
   async list(options: ScheduleListOptions = {}): Promise<ScheduleList> {
     knownKeys('schedules.list()', options, ['prefix', 'queue', 'after', 'limit']);
-    return this.#http.get(api`/schedules` + queryString({ ...options }));
+    return this.#http.call('GET /api/v1/schedules', { query: options });
   }
 
   /** Stops a schedule from firing. A later `put()` leaves it paused. */
   async pause(name: string): Promise<ScheduleResult> {
-    return this.#http.write('POST', api`/schedules/${name}/pause`);
+    return this.#http.call('POST /api/v1/schedules/:name/pause', { params: { name } });
   }
 
   /** Continues with the first occurrence after now. */
   async resume(name: string): Promise<ScheduleResult> {
-    return this.#http.write('POST', api`/schedules/${name}/resume`);
+    return this.#http.call('POST /api/v1/schedules/:name/resume', { params: { name } });
   }
 
   /** Appends the schedule's message now, also while it is paused. The next run stays as it is. */
   async run(name: string): Promise<ScheduleResult> {
-    return this.#http.write('POST', api`/schedules/${name}/run`);
+    return this.#http.call('POST /api/v1/schedules/:name/run', { params: { name } });
   }
 
   /** Removes a schedule. The status is `absent` if there was none. */
   async delete(name: string, ...extra: never[]): Promise<ScheduleResult> {
     refuseExtra('schedules.delete()', extra, 'it takes only the name of a schedule');
-    return this.#http.write('DELETE', api`/schedules/${name}`);
+    return this.#http.call('DELETE /api/v1/schedules/:name', { params: { name } });
   }
 }

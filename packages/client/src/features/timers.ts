@@ -5,7 +5,7 @@ import type { ClientParts } from '../core/client-parts.ts';
 import { withTraceContext } from '../core/telemetry.ts';
 import type { Telemetry } from '../core/telemetry.ts';
 import { invalidArgument } from '../errors.ts';
-import { api, named, queryString } from '../http/paths.ts';
+import type { BodyOf, ResponseOf } from '../http/routes.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
 import { payloadParser } from '../input/exact-json.ts';
 import { readHeaders } from '../input/headers.ts';
@@ -148,9 +148,7 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
     const { queue, timerKey, txn } = this.address;
     const partition = this.partitionName;
     if (partition !== undefined) {
-      const timer = await this.#parts.connection.http.get<PeekedTimer>(
-        named(api`/timers/${queue}`, ['key', timerKey]),
-      );
+      const timer = await this.#read();
       if (timer.found && timer.partition !== partition) {
         throw invalidArgument(
           `cancel() changed nothing: the timer is for the partition "${timer.partition}", not "${partition}"`,
@@ -160,21 +158,23 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
     // No URL path can hold these two keys.
     if (timerKey === '.' || timerKey === '..')
       return this.#write({ op: 'cancel', ...this.address });
-    const path = api`/timers/${queue}/${timerKey}` + queryString({ txn });
-    return this.#parts.connection.http.write('DELETE', path);
+    return this.#parts.connection.http.call('DELETE /api/v1/timers/:queue/:timerKey', {
+      params: { queue, timerKey },
+      query: { txn },
+    });
   }
 
   /** Appends the timer's message now, and removes the timer. */
   async fire(): Promise<FiredTimer> {
     const { queue, timerKey } = this.address;
-    return this.#parts.connection.http.write('POST', api`/timers/fire`, { queue, timerKey });
+    return this.#parts.connection.http.call('POST /api/v1/timers/fire', {
+      body: { queue, timerKey },
+    });
   }
 
   /** Reads the timer with its payload. */
   async peek(): Promise<PeekedTimer<T>> {
-    const { queue, timerKey } = this.address;
-    const path = named(api`/timers/${queue}`, ['key', timerKey]);
-    const timer = await this.#parts.connection.http.get<PeekedTimer<T>>(path);
+    const timer = await this.#read();
     if (!timer.found) return timer;
     const bytes = Uint8Array.from(atob(timer.payload), (character) => character.charCodeAt(0));
     const parse = payloadParser(this.#parts.connection.settings.parseJson);
@@ -184,22 +184,33 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
   /** Lists the queue's pending timers by key, without their payloads. */
   async list(options: TimerListOptions = {}): Promise<TimerPage> {
     knownKeys('list()', options, ['after', 'limit', 'prefix']);
-    return this.#parts.connection.http.get(
-      api`/timers/${this.queue}` + queryString({ ...options }),
-    );
+    return this.#parts.connection.http.call('GET /api/v1/timers/:queue', {
+      params: { queue: this.queue },
+      query: options,
+    }) as Promise<TimerPage>;
   }
 
   /** Counts the queue's pending timers, or those whose key starts with `prefix`. */
   async count(prefix?: string): Promise<number> {
-    const path = api`/timers/${this.queue}` + queryString({ mode: 'count', prefix });
-    return (await this.#parts.connection.http.get<{ count: number }>(path)).count;
+    const counted = await this.#parts.connection.http.call('GET /api/v1/timers/:queue', {
+      params: { queue: this.queue },
+      query: { mode: 'count', prefix },
+    });
+    return (counted as { count: number }).count;
+  }
+
+  #read(): Promise<ResponseOf<'GET /api/v1/timers/:queue/:timerKey'>> {
+    const { queue, timerKey } = this.address;
+    return this.#parts.connection.http.call('GET /api/v1/timers/:queue/:timerKey', {
+      params: { queue, timerKey },
+    });
   }
 
   /** Always has an idempotency key. Deduplication would not keep a retry from undoing a later cancel. */
   async #write(operation: object): Promise<TimerResult> {
     const { http } = this.#parts.connection;
-    const body = { operations: [operation] };
-    return (await http.write<{ results: [TimerResult] }>('POST', api`/timers`, body)).results[0];
+    const body = { operations: [operation] } as BodyOf<'POST /api/v1/timers'>;
+    return (await http.call('POST /api/v1/timers', { body })).results[0]!;
   }
 }
 

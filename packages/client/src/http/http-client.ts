@@ -83,7 +83,7 @@ export interface Request {
 }
 
 /** How a call by route is sent. */
-type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
+export type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
 
 type Download = Pick<Request, 'path' | 'waitMs' | 'signal' | 'hold' | 'lastEventId'>;
 
@@ -151,16 +151,6 @@ export class HttpClient {
     if (warning !== undefined && request.method !== 'GET')
       this.#log('error', warning, { path: request.path });
     return result;
-  }
-
-  /** A GET without effects. */
-  get<T>(path: string): Promise<T> {
-    return this.send<T>({ method: 'GET', path, repeat: 'safe' });
-  }
-
-  /** A write under an `Idempotency-Key`. */
-  write<T>(method: Request['method'], path: string, body?: object): Promise<T> {
-    return this.send<T>({ method, path, body: body && JSON.stringify(body), repeat: 'keyed' });
   }
 
   /** Resolves with the parsed body, or undefined if it is empty. Rejects with a QueenError. */
@@ -289,13 +279,6 @@ export class HttpClient {
     }
   }
 
-  /** Like {@link write}, for a change of settings. It logs the `warning` of the response. */
-  async configure<T>(method: 'POST' | 'PUT', path: string, body: object): Promise<T> {
-    const result = await this.write<T & { readonly warning?: string }>(method, path, body);
-    if (result?.warning !== undefined) this.#log('error', result.warning, { path });
-    return result;
-  }
-
   /** Whether `error` is a 401 that a new token, or a new key at the broker, may cure. */
   mayAcceptTokenLater({ status }: QueenError): boolean {
     const isRenewed = typeof this.#settings.bearerToken === 'function';
@@ -358,7 +341,7 @@ export class HttpClient {
     return result;
   }
 
-  /** A strict request is only warned of what it may mean, such as a name with a space at its end. {@link configure} logs a body's own warning. */
+  /** A strict request is only warned of what it may mean, such as a name with a space at its end. {@link call} logs a body's own warning. */
   #report(warning: string, body: unknown): void {
     if (this.#warnings.size >= WARNINGS_MAX || this.#warnings.has(warning)) return;
     if ((Object(body) as { warning?: unknown }).warning !== undefined) return;

@@ -24,18 +24,6 @@ export function queryString(query: Query = {}): string {
   return text;
 }
 
-/** A path that ends with `name` and `action`. No path can hold `.` or `..`, so the query's `parameter` does. */
-export function named(
-  base: string,
-  [parameter, name]: readonly [parameter: string, name: string],
-  action = '',
-  query: Query = {},
-): string {
-  return name === '.' || name === '..'
-    ? `${base}/-${action}${queryString({ ...query, [parameter]: name })}`
-    : `${base}/${segment(name)}${action}${queryString(query)}`;
-}
-
 export function segment(name: string | number): string {
   if (name === '' || (typeof name !== 'string' && typeof name !== 'number')) {
     throw invalidArgument('a name in this call is missing or empty');

@@ -1,24 +1,17 @@
 // The mode of a consumer group on a queue: ordered, or pop mode with one receipt per message.
 
-import type { PopModeOptions } from '../admin/responses.ts';
+import type { BodyOf } from '../http/routes.ts';
+
+type ModeBody = BodyOf<'PUT /api/v1/consumer-groups/:group/queues/:queue/mode'>;
 
 /** How a group shares the messages of a partition. */
-export type GroupMode = 'ordered' | 'pop';
+export type GroupMode = ModeBody['mode'];
 
 /** Options to change (null restores a default), and how to make the change. */
-export type ModeChange = {
-  readonly [Name in keyof PopModeOptions]?: PopModeOptions[Name] | null;
-} & {
-  /** What to do while messages are in flight. Default: `refuse`. */
-  readonly inFlight?: 'refuse' | 'drain' | 'force';
-  readonly drainTimeoutMs?: number;
-  readonly optionsMode?: 'merge' | 'replace';
-  readonly expectedVersion?: number;
-  readonly dryRun?: boolean;
-};
+export type ModeChange = NonNullable<ModeBody['options']> & Omit<ModeBody, 'mode' | 'options'>;
 
 /** The body of the request that sets a mode. */
-export function modeBody(mode: GroupMode, change: ModeChange): object {
+export function modeBody(mode: GroupMode, change: ModeChange): ModeBody {
   const { inFlight, drainTimeoutMs, optionsMode, expectedVersion, dryRun, ...rest } = change;
   const options = Object.keys(rest).length === 0 ? undefined : rest;
   return { mode, options, optionsMode, inFlight, drainTimeoutMs, expectedVersion, dryRun };

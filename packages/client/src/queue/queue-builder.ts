@@ -30,7 +30,6 @@ import { submitJob } from '../features/jobs/submit.ts';
 import type { SubmitOptions } from '../features/jobs/encode.ts';
 import type { RequestOptions } from '../features/request/requests.ts';
 import { Responder } from '../features/request/responder.ts';
-import { api } from '../http/paths.ts';
 import { nonEmpty } from '../input/arguments.ts';
 import { refuseIgnored } from '../input/ignored-input.ts';
 import { cannotNarrow, refusePartOfQueue } from '../input/narrowing.ts';
@@ -126,13 +125,12 @@ export class QueueBuilder<
   ): Operation<{ deleted: boolean; existed: boolean }> {
     return this.#change(async () => {
       refusePartOfQueue(this.settings, args);
-      const path = api`/resources/queues/${this.#queue}`;
       if ((this.settings.namespace ?? this.settings.task) !== undefined)
-        await this.#requireLabels(path);
-      return this.#parts.connection.http.write(
-        'DELETE',
-        args[0]?.force === true ? `${path}?force=true` : path,
-      );
+        await this.#requireLabels();
+      return this.#parts.connection.http.call('DELETE /api/v1/resources/queues/:queue', {
+        params: { queue: this.#queue },
+        query: { force: args[0]?.force === true || undefined },
+      });
     });
   }
 
@@ -310,12 +308,18 @@ export class QueueBuilder<
         'a group has one mode on a queue, so use queen.queue(name).group(group).setMode()',
       );
     }
-    return this.#parts.connection.http.configure('PUT', this.#modePath, modeBody(mode, change));
+    return this.#parts.connection.http.call(
+      'PUT /api/v1/consumer-groups/:group/queues/:queue/mode',
+      { params: this.#group, body: modeBody(mode, change) },
+    );
   }
 
   /** The mode of the builder's group on this queue. */
   async getMode(): Promise<ModeState> {
-    return this.#parts.connection.http.get(this.#modePath);
+    return this.#parts.connection.http.call(
+      'GET /api/v1/consumer-groups/:group/queues/:queue/mode',
+      { params: this.#group },
+    );
   }
 
   /**
@@ -399,11 +403,13 @@ export class QueueBuilder<
     );
   }
 
-  async #requireLabels(path: string): Promise<void> {
+  async #requireLabels(): Promise<void> {
     const { namespace, task } = this.settings;
     let queue: Record<string, unknown>;
     try {
-      queue = await this.#parts.connection.http.get(path);
+      queue = await this.#parts.connection.http.call('GET /api/v1/resources/queues/:queue', {
+        params: { queue: this.#queue },
+      });
     } catch (error) {
       if (error instanceof QueenError && error.status === 404) return;
       throw error;
@@ -416,9 +422,8 @@ export class QueueBuilder<
     }
   }
 
-  get #modePath(): string {
-    const group = this.settings.group ?? '__QUEUE_MODE__';
-    return api`/consumer-groups/${group}/queues/${this.#queue}/mode`;
+  get #group(): { queue: string; group: string } {
+    return { queue: this.#queue, group: this.settings.group ?? '__QUEUE_MODE__' };
   }
 
   #change<Result>(request: () => Promise<Result>): Operation<Result> {

@@ -1,9 +1,8 @@
 // The options of a queue: their types, setting them, and a lookup of those that the SDK depends on.
 
-import type { QueueOptions } from '../admin/responses.ts';
+import type { ConfiguredQueue, QueueOptions } from '../admin/responses.ts';
 import type { QueenError } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api } from '../http/paths.ts';
 import { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue-defaults.ts';
 import type { ReadingOptions } from './where.ts';
 
@@ -26,14 +25,14 @@ export const QUEUE_DEFAULTS = Object.freeze({
 });
 
 /** Creates or changes a queue. Strict mode makes the broker refuse a value for an option that has no effect. */
-export async function configureQueue<Result>(
+export async function configureQueue(
   http: HttpClient,
   request: {
     readonly queue: string;
     readonly mode: 'merge' | 'replace' | undefined;
     readonly options: QueueConfig;
   },
-): Promise<Result> {
+): Promise<ConfiguredQueue> {
   const named = Object.entries(request.options).filter(([, value]) => value !== undefined);
   const retries = retriesFor(request.options);
   const takesRetries =
@@ -43,7 +42,7 @@ export async function configureQueue<Result>(
     request.mode === 'replace' && request.options.encryptionEnabled === undefined;
   const kept = keepsEncryption && (await encryptionOf(http, request.queue));
   const options = { ...(takesRetries && retries), ...kept, ...Object.fromEntries(named) };
-  return http.configure<Result>('POST', api`/configure`, { ...request, options });
+  return http.call('POST /api/v1/configure', { body: { ...request, options } });
 }
 
 /** The retries of the presets. They outlast an outage, and end a message that crashes its worker. */
@@ -64,16 +63,14 @@ export function retriesFor({ preset, backoffMs, maxExpiries }: QueueConfig): Que
 /** What keeps a queue encrypted when its options are replaced. */
 async function encryptionOf(http: HttpClient, queue: string): Promise<QueueConfig> {
   if (await isNew(http, queue)) return {};
-  const path = api`/resources/queues/${queue}?limit=1`;
-  const { options } = await http.get<{ options: QueueOptions }>(path);
-  return options.encryptionEnabled ? { encryptionEnabled: true } : {};
+  return (await optionsOf(http, queue)).encryptionEnabled ? { encryptionEnabled: true } : {};
 }
 
 /** False also if the caller may not read the queue: its options must then stay. */
 async function isNew(http: HttpClient, queue: string): Promise<boolean> {
-  const isMissing = async (suffix: string): Promise<boolean> => {
+  const isMissing = async (read: Promise<unknown>): Promise<boolean> => {
     try {
-      await http.get(api`/resources/queues/${queue}` + suffix);
+      await read;
       return false;
     } catch (error) {
       if ((error as QueenError).retryable) throw error;
@@ -81,7 +78,10 @@ async function isNew(http: HttpClient, queue: string): Promise<boolean> {
     }
   };
   // A follower may not have the queue yet. The depth costs more, but is linearizable.
-  return (await isMissing('?limit=1')) && isMissing('/depth');
+  return (
+    (await isMissing(optionsOf(http, queue))) &&
+    isMissing(http.call('GET /api/v1/resources/queues/:queue/depth', { params: { queue } }))
+  );
 }
 
 /** The options of a queue; undefined when they cannot be read, for example for lack of permission. */
@@ -89,10 +89,10 @@ export async function lookUpOptions(
   http: HttpClient,
   queue: string,
 ): Promise<QueueOptions | undefined> {
-  try {
-    const path = api`/resources/queues/${queue}?limit=1`;
-    return (await http.get<{ options?: QueueOptions }>(path)).options;
-  } catch {
-    return undefined;
-  }
+  return optionsOf(http, queue).catch(() => undefined);
+}
+
+async function optionsOf(http: HttpClient, queue: string): Promise<QueueOptions> {
+  const call = { params: { queue }, query: { limit: 1 } };
+  return (await http.call('GET /api/v1/resources/queues/:queue', call)).options;
 }

@@ -11,6 +11,7 @@ import type { Message } from '../../consume/message.ts';
 import { leaseLost } from '../../consume/watch.ts';
 import { messageOf, QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
+import type { ResponseOf } from '../../http/routes.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
 import type { Jobs } from './jobs.ts';
 import { NO_RESULT, runningJobs } from './own-acks.ts';
@@ -50,12 +51,7 @@ export const CANCELLED = Symbol('cancelled');
 /** What it resolves with when the job waits for children. The broker has taken its message back. */
 export const SUSPENDED = Symbol('suspended');
 
-interface ResultPage {
-  readonly results: readonly unknown[];
-  readonly errors?: Context['errors'];
-  readonly stepState?: unknown;
-  readonly next?: number;
-}
+type ResultPage = ResponseOf<'GET /api/v1/jobs/:jobId/results'>;
 
 /** What an attempt needs of its worker. */
 export interface AttemptHost extends AckHost {
@@ -186,13 +182,14 @@ export class Attempt {
   async #loadResults(): Promise<void> {
     const { jobRoutes } = this.#host;
     try {
-      const path = api`/jobs/${this.#id}/results`;
       const { jobStep } = this.#message;
-      const step = jobStep === undefined ? '' : `&step=${jobStep}`;
       const results: unknown[] = [];
       const errors: Context['errors'][number][] = [];
       for (let next: number | undefined = 0; next !== undefined;) {
-        const page: ResultPage = await jobRoutes.send(`${path}?from=${next}${step}`);
+        const page: ResultPage = await jobRoutes.call('GET /api/v1/jobs/:jobId/results', {
+          params: { jobId: this.#id },
+          query: { from: next, step: jobStep },
+        });
         results.push(...page.results);
         errors.push(...(page.errors ?? []));
         this.#context.state = page.stepState;

@@ -3,14 +3,12 @@
 import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument, QueenError } from '../../errors.ts';
 import { aborted } from '../../http/http-client.ts';
-import { api } from '../../http/paths.ts';
 import { durationMs, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { isOpen, jobNotFound } from './status.ts';
 import type { JobStatus } from './status.ts';
 import type { Waiter } from './waits.ts';
 
 const ID_LENGTH_MAX = 128;
-const WRITE = { method: 'POST', body: '{}', repeat: 'keyed' } as const;
 
 /** Options of `result()`. Neither cancels the job. */
 export interface ResultOptions {
@@ -44,7 +42,10 @@ export class JobHandle<Result = unknown> {
     // `/jobs/counts` is another route, and no job has that id.
     let status =
       options.payload && this.id !== 'counts'
-        ? await jobRoutes.send<JobStatus>(api`/jobs/${this.id}?payload=true`)
+        ? await jobRoutes.call('GET /api/v1/jobs/:jobId', {
+            params: { jobId: this.id },
+            query: { payload: true },
+          })
         : await jobRoutes.read(this.id);
     if (status === undefined) throw jobNotFound(this.id);
     if (status.unreadable) status = await this.#readAlone();
@@ -84,8 +85,10 @@ export class JobHandle<Result = unknown> {
     const { force = false } = options;
     if (typeof force !== 'boolean') throw invalidArgument('force must be true or false');
     const { jobRoutes } = this.#parts.consumers;
-    const path = api`/jobs/${this.id}/cancel` + (force ? '?force=true' : '');
-    const { job } = await jobRoutes.send<{ job: JobStatus }>(path, WRITE);
+    const { job } = await jobRoutes.call('POST /api/v1/jobs/:jobId/cancel', {
+      params: { jobId: this.id },
+      query: { force: force || undefined },
+    });
     return job.state === 'cancelled';
   }
 
@@ -99,8 +102,8 @@ export class JobHandle<Result = unknown> {
     const { dependents = false } = options;
     if (typeof dependents !== 'boolean') throw invalidArgument('dependents must be true or false');
     const { jobRoutes } = this.#parts.consumers;
-    const path = api`/jobs/${this.id}/retry` + (dependents ? '?dependents=true' : '');
-    return (await jobRoutes.send<{ retried: boolean }>(path, WRITE)).retried;
+    const call = { params: { jobId: this.id }, query: { dependents: dependents || undefined } };
+    return (await jobRoutes.call('POST /api/v1/jobs/:jobId/retry', call)).retried;
   }
 
   /** Tells `waiter` of the job's end, of the timeout or of the abort, whichever is first. */
@@ -142,6 +145,8 @@ export class JobHandle<Result = unknown> {
 
   /** Rejects with the broker's reason if it cannot decrypt the job. */
   #readAlone(): Promise<JobStatus> {
-    return this.#parts.consumers.jobRoutes.send(api`/jobs/${this.id}`);
+    return this.#parts.consumers.jobRoutes.call('GET /api/v1/jobs/:jobId', {
+      params: { jobId: this.id },
+    });
   }
 }

@@ -4,8 +4,9 @@ import type { Connection } from '../../core/connection.ts';
 import { QueenError } from '../../errors.ts';
 import { Batcher } from '../../http/batcher.ts';
 import type { BatchEntry } from '../../http/batcher.ts';
-import type { Request } from '../../http/http-client.ts';
+import type { Request, Sending } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
+import type { CallArguments, ResponseOf, Route } from '../../http/routes.ts';
 import { callScope, scopedSender } from '../../platform/isolation.ts';
 import type { Sender } from '../../platform/isolation.ts';
 import { responseParser } from './status.ts';
@@ -38,6 +39,12 @@ export class Jobs {
     this.#parseJson = responseParser(connection);
     this.#submits = this.#sender((texts) => this.#submitAll(texts));
     this.#reads = this.#sender((ids) => this.#readAll(ids));
+  }
+
+  /** Calls a job route, and parses the payloads and results in its response as those of messages. */
+  call<R extends Route>(route: R, ...[call]: CallArguments<R, Sending>): Promise<ResponseOf<R>> {
+    const input = [{ ...call, parseJson: this.#parseJson }] as CallArguments<R, Sending>;
+    return this.#connection.http.call(route, ...input);
   }
 
   /** Sends a request to a job route. By default it is a GET that may be repeated. */

@@ -2,7 +2,6 @@
 
 import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument } from '../../errors.ts';
-import { api, queryString } from '../../http/paths.ts';
 import type { Query } from '../../http/paths.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { JOB_STATES, isOpen } from './status.ts';
@@ -70,11 +69,8 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
     throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
   if (parent !== undefined) nonEmpty('parent', parent);
   for (;;) {
-    const path = api`/jobs` + queryString({ ...filter, state, parent, retrying, ...page });
-    const { jobs, next } = await parts.consumers.jobRoutes.send<{
-      jobs: JobStatus[];
-      next?: string | null;
-    }>(path);
+    const query = { ...filter, state, parent, retrying, ...page };
+    const { jobs, next } = await parts.consumers.jobRoutes.call('GET /api/v1/jobs', { query });
     if (jobs.length > 0 || next == null) return { rows: jobs, nextAfter: next ?? null };
     page.after = next;
   }
@@ -86,11 +82,10 @@ export async function countJobs(
   options: JobFilter & { readonly withLeaseExpired?: boolean | undefined },
 ): Promise<JobCounts> {
   knownKeys('countJobs()', options, [...FILTER, 'withLeaseExpired']);
-  const path = api`/jobs/counts` + queryString(filterOf(options));
-  const { counts, leaseExpired } = await consumers.jobRoutes.send<{
-    counts: JobCounts;
-    leaseExpired?: number;
-  }>(path);
+  const query = filterOf(options);
+  const { counts, leaseExpired } = await consumers.jobRoutes.call('GET /api/v1/jobs/counts', {
+    query,
+  });
   return options.withLeaseExpired && leaseExpired ? { ...counts, leaseExpired } : counts;
 }
 
@@ -110,6 +105,6 @@ export async function removeJobs(
       ? durationMs('olderThan', olderThan)
       : wholeNumber('olderThan', olderThan, 0);
   const olderThanSeconds = Math.ceil(ms / 1000);
-  const path = api`/jobs` + queryString({ ...filterOf(options), state, olderThanSeconds });
-  return jobRoutes.send(path, { method: 'DELETE', repeat: 'keyed', waitMs: REMOVAL_MS });
+  const query = { ...filterOf(options), state, olderThanSeconds };
+  return jobRoutes.call('DELETE /api/v1/jobs', { query, waitMs: REMOVAL_MS });
 }

@@ -4,6 +4,7 @@ import type { Connection } from '../../core/connection.ts';
 import { unexpectedResponse } from '../../http/failures.ts';
 import type { HttpClient } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
+import type { ResponseOf } from '../../http/routes.ts';
 import { knownKeys, nonEmpty } from '../../input/arguments.ts';
 import { encodeOperation, KvOperations } from './operations.ts';
 import type { KvKey } from './operations.ts';
@@ -49,7 +50,11 @@ export class Kv {
   /** Needs only the read-only role, unless the key is `.` or `..`, which no URL can hold. */
   async get<T = unknown>(ns: string, key: KvKey): Promise<KvGetResult<T>> {
     const op = this.#ops.get(ns, key);
-    return key === '.' || key === '..' ? this.#one(op) : this.#http.get(api`/kv/${ns}/${key}`);
+    return key === '.' || key === '..'
+      ? this.#one(op)
+      : (this.#http.call('GET /api/v1/kv/:ns/:key', { params: { ns, key } }) as Promise<
+          KvGetResult<T>
+        >);
   }
 
   async getMany<T = unknown>(ns: string, keys: readonly KvKey[]): Promise<KvManyResult<T>> {
@@ -141,18 +146,15 @@ export class Kv {
   }
 
   /** The namespaces that have keys. Needs only the read-only role. */
-  async namespaces(): Promise<{
-    namespaces: { namespace: string; keys: number }[];
-    truncated: boolean;
-  }> {
-    return this.#http.get(api`/resources/kv/namespaces`);
+  async namespaces(): Promise<ResponseOf<'GET /api/v1/resources/kv/namespaces'>> {
+    return this.#http.call('GET /api/v1/resources/kv/namespaces');
   }
 
   /** One page of a namespace, with or without a prefix. Needs only the read-only role. */
   async list<T = unknown>(namespace: string, options: KvListOptions = {}): Promise<KvPage<T>> {
     knownKeys('list()', options, [...SCAN_OPTIONS, 'prefix', 'includeExpired']);
-    const body = JSON.stringify({ namespace, ...options });
-    return this.#http.send({ method: 'POST', path: api`/resources/kv/list`, body, repeat: 'safe' });
+    const call = { body: { namespace, ...options }, repeat: 'safe' } as const;
+    return this.#http.call('POST /api/v1/resources/kv/list', call) as Promise<KvPage<T>>;
   }
 
   async #one<Result>(operation: KvOperation): Promise<Result> {

@@ -2,7 +2,7 @@
 
 import { unexpectedResponse } from '../../http/failures.ts';
 import type { HttpClient } from '../../http/http-client.ts';
-import { api } from '../../http/paths.ts';
+import type { BodyOf } from '../../http/routes.ts';
 import { knownKeys } from '../../input/arguments.ts';
 import type { Kv } from '../kv/kv.ts';
 import { ttlSecondsOf } from '../kv/operations.ts';
@@ -132,11 +132,8 @@ export class Locks {
     operations: readonly object[],
     timeoutMsMax: number,
   ): Promise<Record<string, unknown>[]> {
-    const body = await this.#http.send<{ results?: Record<string, unknown>[] } | undefined>({
-      method: 'POST',
-      path: api`/locks`,
-      body: JSON.stringify({ operations }),
-      repeat: 'keyed',
+    const body = await this.#http.call('POST /api/v1/locks', {
+      body: { operations } as BodyOf<'POST /api/v1/locks'>,
       timeoutMsMax,
     });
     if (body?.results?.length === operations.length) return body.results;

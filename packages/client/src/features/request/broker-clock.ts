@@ -2,7 +2,6 @@
 // callers and workers do not matter.
 
 import type { Connection } from '../../core/connection.ts';
-import { api } from '../../http/paths.ts';
 
 /** How old a reading may be. A verdict that a time has passed needs a fresh one, since the clock can be reset. */
 const READING_AGE_MS_MAX = { usual: 60_000, forVerdict: 1000 } as const;
@@ -34,10 +33,8 @@ export class BrokerClock {
   async #readOffset(): Promise<number> {
     const { http, settings, log } = this.#connection;
     try {
-      const { safeTime } = await http.send<{ safeTime: string }>({
-        method: 'POST',
-        path: api`/partitions/changed`,
-        body: '{"entries":[]}',
+      const { safeTime } = await http.call('POST /api/v1/partitions/changed', {
+        body: { entries: [] },
         repeat: 'safe',
       });
       return Date.parse(safeTime) - settings.timers.now();

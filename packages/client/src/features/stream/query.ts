@@ -2,41 +2,19 @@
 
 import { QueenError } from '../../errors.ts';
 import type { HttpClient } from '../../http/http-client.ts';
+import type { BodyOf, ResponseOf } from '../../http/routes.ts';
 import { sendPersistently } from '../../http/send-persistently.ts';
 
 const RETRY_MS = 500;
 
 /** What a registration sends. */
-export interface Registration {
-  readonly name: string;
-  readonly source_queue: string;
-  readonly sink_queue: string | undefined;
-  readonly config_hash: string;
-  readonly reset: boolean;
-}
+export type Registration = BodyOf<'POST /streams/v1/queries'>;
 
 /** A partition's state, and the broker's time when it was read. */
-export interface StoredState {
-  readonly rows: readonly {
-    readonly key: string;
-    readonly value: unknown;
-    readonly updated_at: string;
-  }[];
-  readonly state_version: number;
-  readonly now_ms: number;
-}
+export type StoredState = ResponseOf<'POST /streams/v1/state/get'>;
 
 /** A page of the partitions that have state. */
-export interface PartitionPage {
-  readonly partitions: readonly {
-    readonly partition_id: string;
-    readonly partition: string;
-    readonly state_version: number;
-    readonly caught_up: boolean;
-  }[];
-  readonly next: string | null;
-  readonly now_ms: number;
-}
+export type PartitionPage = ResponseOf<'POST /streams/v1/state/partitions'>;
 
 /** Why a cycle was not applied. `wasInDoubt` says that an earlier attempt at it may have been. */
 export interface CycleFailure {
@@ -49,8 +27,7 @@ export interface CycleFailure {
 /** Registers a query and returns its id. The codes of the errors are those of Queen MQ's client. */
 export async function register(http: HttpClient, registration: Registration): Promise<string> {
   try {
-    const path = '/streams/v1/queries';
-    return (await http.write<{ query_id: string }>('POST', path, registration)).query_id;
+    return (await http.call('POST /streams/v1/queries', { body: registration })).query_id;
   } catch (caught) {
     const cause = caught as QueenError;
     const { status, retryable, outcomeKnown, retryAfterSeconds, body } = cause;

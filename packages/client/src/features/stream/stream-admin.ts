@@ -5,8 +5,6 @@ import type { HttpClient } from '../../http/http-client.ts';
 import { knownKeys, nonEmpty } from '../../input/arguments.ts';
 import { refuseExtra } from '../../input/narrowing.ts';
 
-const QUERIES = '/streams/v1/queries';
-
 /**
  * Every method but `state()` needs the read-write role.
  *
@@ -23,7 +21,7 @@ export class StreamAdmin {
 
   /** Every registered query. */
   async list(): Promise<readonly StreamQuery[]> {
-    return (await this.#http.get<{ queries: StreamQuery[] }>(QUERIES)).queries;
+    return (await this.#http.call('GET /streams/v1/queries')).queries;
   }
 
   /** A page of the partitions in which a query has state. `limit` is at most 1000, the default. */
@@ -32,25 +30,20 @@ export class StreamAdmin {
     page: { readonly after?: string | null | undefined; readonly limit?: number | undefined } = {},
   ): Promise<StreamPartitionList> {
     knownKeys('partitions()', page, ['after', 'limit']);
-    return this.#read('partitions', { ...page, query_id: queryId });
+    const body = { ...page, query_id: queryId };
+    return this.#http.call('POST /streams/v1/state/partitions', { body, repeat: 'safe' });
   }
 
   /** The rows that a query keeps for one partition, such as its open windows. */
   async state(queryId: string, partitionId: string): Promise<StreamStateRows> {
-    return this.#read('get', { query_id: queryId, partition_id: partitionId });
+    const body = { query_id: queryId, partition_id: partitionId };
+    return this.#http.call('POST /streams/v1/state/get', { body, repeat: 'safe' });
   }
 
   /** Deletes a query, by its name or id, with its state. Its consumer group stays. */
   async delete(query: string, ...extra: never[]): Promise<{ readonly deleted: boolean }> {
     refuseExtra('streams.delete()', extra, 'it deletes the state of the query in all partitions');
-    return this.#http.write(
-      'DELETE',
-      `${QUERIES}/${encodeURIComponent(nonEmpty('the query', query))}`,
-    );
-  }
-
-  #read<T>(route: string, body: object): Promise<T> {
-    const path = `/streams/v1/state/${route}`;
-    return this.#http.send({ method: 'POST', path, body: JSON.stringify(body), repeat: 'safe' });
+    const params = { query: nonEmpty('the query', query) };
+    return this.#http.call('DELETE /streams/v1/queries/:query', { params });
   }
 }
