@@ -1,7 +1,7 @@
 // Type-level tests. `npm run check:types` verifies them; nothing runs them.
 
 import { expectTypeOf } from 'vitest';
-import type { BufferedResult, PushResult, Queen, StandardSchema } from './index.ts';
+import type { BufferedResult, Pool, PushResult, Queen, StandardSchema } from './index.ts';
 
 interface Order {
   orderId: number;
@@ -37,4 +37,20 @@ export async function schemaGivesInputAndOutput(
   await events.push({ data: { at: new Date() } });
   await events.each().consume(({ data }) => expectTypeOf(data.at).toEqualTypeOf<Date>());
   expectTypeOf((await events.dlq().get()).messages[0]!.data.at).toEqualTypeOf<string>();
+}
+
+export async function routesHaveTheirTypes({ admin }: Queen) {
+  const params = { pool: 'llm' };
+  expectTypeOf(await admin.call('GET /api/v1/pools/:pool', { params })).toEqualTypeOf<Pool>();
+  // @ts-expect-error The path has a parameter.
+  await admin.call('GET /api/v1/pools/:pool');
+  // @ts-expect-error The body lacks `groups`.
+  await admin.call('PUT /api/v1/pools/:pool', { params, body: { key: '{key}' } });
+  // @ts-expect-error The route has no such query parameter.
+  await admin.listQueues({ serach: 'a' });
+  const [plain] = (await admin.listQueues()).queues;
+  expectTypeOf(plain!.lagSeconds).toEqualTypeOf<number | undefined>();
+  const [withTotals] = (await admin.listQueues({ totals: true })).queues;
+  expectTypeOf(withTotals!.lagSeconds).toEqualTypeOf<number>();
+  expectTypeOf(await admin.getQueue('q')).toExtend<Record<string, unknown>>();
 }

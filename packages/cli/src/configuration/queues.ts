@@ -90,7 +90,7 @@ function connectionsOf(
     from: reads?.from,
     partitionBy: reads?.partitionBy,
     deadLetterNoticeQueue: options.deadLetterNoticeQueue || undefined,
-    options: changedOptions(old, options),
+    options: { ...changedOptions(old, options) },
   };
 }
 

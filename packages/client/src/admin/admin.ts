@@ -7,6 +7,7 @@ import { api, queryString } from '../http/paths.ts';
 import type { BodyOf, CallArguments, QueryOf, ResponseOf, Route } from '../http/routes.ts';
 import { knownKeys } from '../input/arguments.ts';
 import { refuseExtra, refusePartOfGroup } from '../input/narrowing.ts';
+import { encodePayload } from '../produce/items.ts';
 import type {
   GroupRow,
   PartitionPage,
@@ -85,7 +86,7 @@ export class Admin extends PoolOperations {
   }
 
   /**
-   * Calls any route of the API that speaks JSON, with the types of its contract.
+   * Calls a route that speaks JSON, with the types of its contract. Pushes, pops, acks and transactions have their own methods.
    *
    * @example
    * const pool = await queen.admin.call('GET /api/v1/pools/:pool', { params: { pool: 'llm' } });
@@ -93,7 +94,8 @@ export class Admin extends PoolOperations {
   async call<R extends Route>(route: R, ...[input]: CallArguments<R>): Promise<ResponseOf<R>> {
     knownKeys('call()', input ?? {}, ['params', 'query', 'body']);
     const repeat = UNREPEATABLE.test(route) && { repeat: 'unsafe' };
-    return this.#http.call(route, ...([{ ...input, ...repeat }] as CallArguments<R>));
+    const call = [{ ...input, ...repeat, stringify: encodePayload }] as unknown as CallArguments<R>;
+    return this.#http.call(route, ...call);
   }
 
   async getOverview(): Promise<ResponseOf<'GET /api/v1/resources/overview'>> {

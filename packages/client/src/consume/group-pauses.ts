@@ -1,11 +1,13 @@
 // Pauses a worker's group or a key of its pool, when its handler throws a `PauseGroupError` or a `PauseKeyError`.
 
-import type { PauseOptions } from '../admin/queue-operations.ts';
 import type { Connection } from '../core/connection.ts';
 import type { QueenError } from '../errors.ts';
+import type { BodyOf } from '../http/routes.ts';
 import { describeError, pauseOf } from './failure.ts';
 import type { Message } from './message.ts';
 import type { PopSettings } from './pop.ts';
+
+type Pause = BodyOf<'POST /api/v1/consumer-groups/:group/queues/:queue/pause'>;
 
 /** The broker's limits on the texts of a pause. */
 const BY_LENGTH_MAX = 128;
@@ -55,7 +57,7 @@ export class GroupPauses {
     this.epoch += 1;
   }
 
-  async #pauseKey(message: Message, pause: PauseOptions): Promise<void> {
+  async #pauseKey(message: Message, pause: Pause): Promise<void> {
     const { http, log } = this.#connection;
     const params = { ...(await this.#groupOf(message)), partition: message.partition };
     try {

@@ -2,7 +2,7 @@
 
 import type { ScheduleDetail, ScheduleList, ScheduleResult } from '../admin/responses.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { api, queryString } from '../http/paths.ts';
+import { api } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
 import { readHeaders } from '../input/headers.ts';
 import { refuseExtra } from '../input/narrowing.ts';

@@ -83,7 +83,10 @@ export interface Request {
 }
 
 /** How a call by route is sent. */
-export type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>>;
+export type Sending = Partial<Omit<Request, 'method' | 'path' | 'body'>> & {
+  /** Replaces `JSON.stringify`. */
+  readonly stringify?: (body: unknown) => string;
+};
 
 type Download = Pick<Request, 'path' | 'waitMs' | 'signal' | 'hold' | 'lastEventId'>;
 

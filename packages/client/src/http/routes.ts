@@ -51,11 +51,13 @@ export function requestOf(route: Route, call: object = {}): Addressed {
     params = {},
     query,
     body,
+    stringify = JSON.stringify,
     ...sending
   } = call as {
     readonly params?: Readonly<Record<string, string | number>>;
     readonly query?: Query;
     readonly body?: unknown;
+    readonly stringify?: (body: unknown) => string;
   };
   const [method, pattern] = route.split(' ') as [Addressed['method'], string];
   const all = { ...query };
@@ -71,7 +73,7 @@ export function requestOf(route: Route, call: object = {}): Addressed {
   return {
     method,
     path: path + queryString(all),
-    body: JSON.stringify(body),
+    body: body === undefined ? undefined : stringify(body),
     repeat: method === 'GET' ? 'safe' : 'keyed',
     ...sending,
   };

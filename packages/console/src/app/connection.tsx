@@ -1,13 +1,15 @@
 // Watches the health of the node that serves the console, and says when the pages are out of date.
 
 import { QueenError } from '@queen-ts/client';
-import type { Health } from '@queen-ts/client/internal';
+import type { ResponseOf } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
-import { queen, shaped } from '../broker/client.ts';
+import { queen } from '../broker/client.ts';
 import { formatTime } from '../text/format.ts';
 import { Notice } from '../ui/states.tsx';
+
+type Health = ResponseOf<'GET /health'>;
 
 const CHECK_MS = 2000;
 
@@ -54,9 +56,11 @@ export function ConnectionBanner(): ReactNode {
 }
 
 async function checkHealth(): Promise<NodeHealth> {
-  const body = await shaped<Partial<Health>>(queen.admin.health()).catch((error: unknown) =>
-    error instanceof QueenError ? (error.body as Partial<Health> | undefined) : undefined,
-  );
+  const body = await queen.admin
+    .health()
+    .catch((error: unknown) =>
+      error instanceof QueenError ? (error.body as Partial<Health> | undefined) : undefined,
+    );
   // The error page of a proxy has no version.
   if (body?.version === undefined) return { isConnected: false };
   lastSeenMs = Date.now();

@@ -68,8 +68,3 @@ export async function orMissing<T>(response: Promise<T>): Promise<T | null> {
     throw error;
   }
 }
-
-/** Types a response that the SDK returns untyped. */
-export function shaped<T>(response: Promise<unknown>): Promise<T> {
-  return response as Promise<T>;
-}

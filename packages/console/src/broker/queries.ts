@@ -6,7 +6,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useAccess } from '../app/access.ts';
 import type { Params } from '../app/location.ts';
-import { queen, shaped } from './client.ts';
+import { queen } from './client.ts';
 
 /** Groups of one queue that a page lists. */
 const GROUPS_MAX = 200;
@@ -15,17 +15,17 @@ const GROUPS_MAX = 200;
 export function useQueues(params: Params): UseQueryResult<QueueList> {
   return useQuery({
     queryKey: ['queues', params],
-    queryFn: () => shaped<QueueList>(queen.admin.listQueues({ ...params, totals: true })),
+    queryFn: () => queen.admin.listQueues({ ...params, totals: true }),
     placeholderData: keepPreviousData,
   });
 }
 
 /** The groups of a queue, or the one that `group` names. */
 export function useGroups(queue: string, group?: string): UseQueryResult<GroupRow[]> {
-  const params = { queue, group, limit: GROUPS_MAX, totals: true };
+  const params = { queue, group, limit: GROUPS_MAX, totals: true } as const;
   return useQuery({
     queryKey: ['groups', params],
-    queryFn: () => shaped<GroupRow[]>(queen.admin.listConsumerGroups(params)),
+    queryFn: () => queen.admin.listConsumerGroups(params),
   });
 }
 

@@ -1,13 +1,13 @@
 // Queues and groups as the targets of actions. The broker creates a missing one when it is configured, paused or moved.
 
-import type { GroupRow, QueueDetail } from '@queen-ts/client/internal';
+import type { QueueDetail } from '@queen-ts/client/internal';
 import type { Shown } from '../ui/shown.tsx';
-import { orMissing, queen, shaped } from './client.ts';
+import { orMissing, queen } from './client.ts';
 import { groupLabel } from './group-names.ts';
 
 /** Resolves with null if there is no such queue. */
 export function findQueue(queue: string): Promise<QueueDetail | null> {
-  return orMissing(shaped<QueueDetail>(queen.admin.getQueue(queue, { includePartitions: false })));
+  return orMissing(queen.admin.getQueue(queue, { includePartitions: false }));
 }
 
 /** A queue. One that was created again under its name is another. */
@@ -25,7 +25,7 @@ export function shownGroup(queue: string, group: string): Shown {
   return {
     names: { Queue: queue, Group: groupLabel(group) },
     async verify() {
-      const rows = await shaped<GroupRow[]>(queen.admin.listConsumerGroups({ queue, group }));
+      const rows = await queen.admin.listConsumerGroups({ queue, group });
       if (rows.length === 0) throw deleted('group');
     },
   };

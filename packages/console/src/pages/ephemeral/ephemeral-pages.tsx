@@ -1,12 +1,12 @@
 // Ephemeral queues: the list, and one queue.
 
-import type { EphemeralDepth, EphemeralQueueList, EphemeralReset } from '@queen-ts/client/internal';
+import type { ResponseOf } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
 import { navigate, useAddress } from '../../app/location.ts';
-import { queen, shaped } from '../../broker/client.ts';
+import { queen } from '../../broker/client.ts';
 import { groupLabel } from '../../broker/group-names.ts';
 import { formatBytes, formatCount, formatDuration, literal, plural } from '../../text/format.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
@@ -17,6 +17,9 @@ import { PagedTable, Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Count, NameLink, Text } from '../../ui/values.tsx';
 import { PushAction } from '../queues/push-action.tsx';
+
+type EphemeralDepth = ResponseOf<'GET /api/v1/ephemeral/queues/:queue/depth'>;
+type EphemeralQueueList = ResponseOf<'GET /api/v1/ephemeral/queues'>;
 
 type EphemeralRow = EphemeralQueueList['queues'][number];
 
@@ -143,7 +146,7 @@ function Queue({ row }: { readonly row: EphemeralRow }): ReactNode {
   const { queue, drops, options } = row;
   const depth = useQuery({
     queryKey: ['ephemeral', queue],
-    queryFn: () => shaped<EphemeralDepth>(queen.ephemeral.depth(queue, ALL)),
+    queryFn: () => queen.ephemeral.depth(queue, ALL),
   });
   return (
     <>
@@ -225,7 +228,7 @@ function Options({ row }: { readonly row: EphemeralRow }): ReactNode {
 
 function ResetDialog({ row: { queue, depth } }: { readonly row: EphemeralRow }): ReactNode {
   const run = async (): Promise<string> => {
-    const { dropped } = await shaped<EphemeralReset>(queen.ephemeral.reset(queue, ALL));
+    const { dropped } = await queen.ephemeral.reset(queue, ALL);
     return `Dropped ${plural(dropped, 'message')} of ${queue}.`;
   };
   return (
@@ -257,7 +260,7 @@ function DeleteDialog({ queue }: { readonly queue: string }): ReactNode {
 function useEphemeralQueues(): UseQueryResult<EphemeralQueueList> {
   return useQuery({
     queryKey: ['ephemeral'],
-    queryFn: () => shaped<{ queues: EphemeralRow[] }>(queen.ephemeral.queues(ALL)),
+    queryFn: () => queen.ephemeral.queues(ALL),
   });
 }
 

@@ -34,7 +34,7 @@ export function SeekDialog({ group, queue, partition, pending }: SeekProps): Rea
     const timestamp = new Date(target === 'time' ? time : 0);
     const position = target === 'end' ? { toEnd: true as const } : { timestamp };
     const result = await queen.admin.seekConsumerGroup(group, queue, { ...position, partition });
-    return `Moved ${groupLabel(group)} in ${plural(Number(result['partitionsUpdated']), 'partition')}.`;
+    return `Moved ${groupLabel(group)} in ${plural(result.partitionsUpdated, 'partition')}.`;
   };
   return (
     <Confirm title="Seek" verb="Seek" isDestructive run={run}>

@@ -1,13 +1,12 @@
 // The overview: totals, what needs attention, activity over time, and the busiest queues.
 
-import type { ClusterMembers, QueueRates } from '@queen-ts/client';
+import type { ClusterMembers, QueueRates, ResponseOf } from '@queen-ts/client';
 import { isMemberUp, isStandby } from '@queen-ts/client/internal';
-import type { Overview } from '@queen-ts/client/internal';
 import { useQueries, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { useAccess } from '../../app/access.ts';
 import { links } from '../../app/links.ts';
-import { queen, shaped } from '../../broker/client.ts';
+import { queen } from '../../broker/client.ts';
 import { useMembers, useQueues, useRates } from '../../broker/queries.ts';
 import { formatCount, formatRate, plural } from '../../text/format.ts';
 import { Card, Page, Stat, Stats } from '../../ui/page.tsx';
@@ -22,6 +21,8 @@ import { PushAction } from '../queues/push-action.tsx';
 import { NoQueues } from '../queues/queues-page.tsx';
 import { findingsOf, laggingGroups } from './findings.ts';
 import { readOldestWait } from './oldest-wait.ts';
+
+type Overview = ResponseOf<'GET /api/v1/resources/overview'>;
 
 const BUSIEST_SHOWN = 8;
 const EXAMINED_QUEUES = 20;
@@ -56,7 +57,7 @@ const BUSIEST_COLUMNS: readonly Column<Rate>[] = [
 export function OverviewPage(): ReactNode {
   const totals = useQuery({
     queryKey: ['totals'],
-    queryFn: () => shaped<Overview>(queen.admin.getOverview()),
+    queryFn: () => queen.admin.getOverview(),
   });
   const { data } = totals;
   const rates = useRates().data?.queues;

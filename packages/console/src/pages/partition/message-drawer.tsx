@@ -1,11 +1,10 @@
 // One message in full.
 
 import type { Explanation } from '@queen-ts/client';
-import type { MessageDetail } from '@queen-ts/client/internal';
 import { skipToken, useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { replaceParams } from '../../app/location.ts';
-import { queen, shaped } from '../../broker/client.ts';
+import { queen } from '../../broker/client.ts';
 import { Json } from '../../ui/code.tsx';
 import { Dialog } from '../../ui/dialog.tsx';
 import { Facts } from '../../ui/page.tsx';
@@ -40,7 +39,7 @@ export function MessageDrawer({
     queryFn:
       transactionId === undefined
         ? skipToken
-        : () => shaped<MessageDetail>(queen.admin.getMessage(partitionId, transactionId)),
+        : () => queen.admin.getMessage(partitionId, transactionId),
   }).data;
   return (
     <Dialog

@@ -1,11 +1,11 @@
 // The partitions of a queue. A whole name is found at once; a part of one by scanning the names.
 
-import type { PartitionRows } from '@queen-ts/client/internal';
+import type { PartitionPage } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
 import { useAddress } from '../../app/location.ts';
-import { queen, shaped } from '../../broker/client.ts';
+import { queen } from '../../broker/client.ts';
 import { formatBytes, literal, plural } from '../../text/format.ts';
 import { Search } from '../../ui/fields.tsx';
 import { Card } from '../../ui/page.tsx';
@@ -17,14 +17,14 @@ import { Count, NameLink, RelativeTime } from '../../ui/values.tsx';
 /** After this many requests the person decides whether the scan goes on. */
 const SCAN_REQUESTS_MAX = 50;
 
-type Row = PartitionRows['partitions'][number];
+type Row = PartitionPage['partitions'][number];
 
 /** A card with a search box and the partitions. */
 export function PartitionList({ queue }: { readonly queue: string }): ReactNode {
   const { search, after } = useAddress().params;
   const exact = useQuery({
     queryKey: ['partition', queue, search],
-    queryFn: () => shaped<PartitionRows>(queen.admin.listPartitions(queue, { name: search })),
+    queryFn: () => queen.admin.listPartitions(queue, { name: search }),
     enabled: Boolean(search) && after === undefined,
   });
   const scan = useQuery({
@@ -76,16 +76,14 @@ function NoPartitions({ queue, isPartial }: { queue: string; isPartial: boolean 
 async function scanPartitions(
   request: { queue: string; search: string | undefined; after: string | undefined },
   signal: AbortSignal,
-): Promise<PartitionRows> {
+): Promise<Pick<PartitionPage, 'partitions' | 'next'>> {
   const { queue, search } = request;
   const partitions: Row[] = [];
   let next = request.after ?? null;
   for (let count = 0; count < SCAN_REQUESTS_MAX; count += 1) {
     signal.throwIfAborted();
     const limit = PAGE_SIZE - partitions.length;
-    const page = await shaped<PartitionRows>(
-      queen.admin.listPartitions(queue, { search, after: next, limit }),
-    );
+    const page = await queen.admin.listPartitions(queue, { search, after: next, limit });
     partitions.push(...page.partitions);
     next = page.next;
     if (next === null || partitions.length >= PAGE_SIZE) break;
