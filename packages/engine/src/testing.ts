@@ -1,5 +1,6 @@
 // The testing entry point of @queen-ts/engine: a driver for tests of this and other packages.
 
+export { Overtaken } from './state/overtaken.ts';
 export { PlanContext } from './state/plan-context.ts';
 export { Totals } from './state/totals/totals.ts';
 export { ackCommand, popCommand, pushCommand } from './testing/commands.ts';
