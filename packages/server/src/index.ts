@@ -3,6 +3,7 @@
 export { routedApp } from './api/mounting/routed-app.ts';
 export type { OpenApiDocument } from './api/openapi/document-types.ts';
 export { buildDocument } from './api/openapi/document.ts';
+export { LIMITS_OF } from './api/quotas/schemas.ts';
 export type { Route } from './api/route.ts';
 export { readConfig } from './config/config.ts';
 export { withBody } from './http/body/with-body.ts';

@@ -36,6 +36,34 @@ test.each([
   ['kind: Pool\nkey: {key}', '.yaml', 'line 2: key must be text: put it in quotes'],
   [yaml('every:\u00a01h\npayload: 1'), '.yaml', 'line 4: there is a no-break space'],
   [yaml('payload:\n  a:\u00a01'), '.yaml', 'line 5: there is a no-break space'],
+  [yaml('priority: 10'), '.yaml', 'line 4: priority must be a whole number from 0 to 9'],
+  [
+    'kind: Group\noptions:\n  invisibleMs: 30',
+    '.yaml',
+    'line 3: invisibleMs must be a whole number from 100 to 43200000',
+  ],
+  [
+    'kind: Pool\ntotal:\n  rate: { count: 100001 }',
+    '.yaml',
+    'line 3: count must be a whole number from 1 to 100000',
+  ],
+  [
+    'kind: Pool\ntotal:\n  rate: { count: 1, perMs: 1, burst: 2 }',
+    '.yaml',
+    'line 3: burst must be at most count',
+  ],
+  ['kind: Pool\ngroups:\n  - { queue: q, key: a }', '.yaml', 'line 3: key must contain {key}'],
+  [
+    'kind: Quota\nkv:\n  maxQueues: 1',
+    '.yaml',
+    'line 3: unexpected field "maxQueues": kv has the fields enabled, maxRows',
+  ],
+  [
+    'kind: Key\ngrants:\n  - { queue: q, ops: [reed] }',
+    '.yaml',
+    'line 3: an item of ops must be produce or',
+  ],
+  ['kind: Key\ngrants:\n  - { queues: q }', '.yaml', 'line 3: unexpected field "queues"'],
 ])('%j is refused with its cause', async (content, suffix, problem) => {
   const { run, file } = await startCli();
   const error = expect.stringContaining(problem);

@@ -4,6 +4,7 @@ import { buildDocument } from '@queen-ts/server';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
+import { renderBodySchemas } from './body-schemas.ts';
 import { renderDefaults, renderReference, renderTable } from './queue-options.ts';
 import { renderAlsoInQuery, renderRouteTypes } from './routes.ts';
 
@@ -16,32 +17,37 @@ export async function generateFiles(): Promise<Map<string, string>> {
   const document = buildDocument();
   const reference = readFileSync(REFERENCE, 'utf8').replaceAll('\r\n', '\n');
   return new Map([
-    await sdkFile(
-      'admin/responses.ts',
+    await sourceFile(
+      'client/src/admin/responses.ts',
       'The routes and their bodies, as the OpenAPI document describes them. Times are ISO strings.',
       renderRouteTypes(document),
     ),
-    await sdkFile(
-      'http/also-in-query.ts',
-      'By route, the query parameter for a name that the last parameter of the path cannot hold.',
+    await sourceFile(
+      'client/src/http/also-in-query.ts',
+      'By the last parameter of a path and the segment before it, the query parameter for a name that it cannot hold.',
       renderAlsoInQuery(document),
     ),
-    await sdkFile(
-      'queue/queue-defaults.ts',
+    await sourceFile(
+      'client/src/queue/queue-defaults.ts',
       "The broker's defaults for the options of a configured queue.",
       renderDefaults(),
     ),
-    await sdkFile(
-      'queue/option-table.ts',
+    await sourceFile(
+      'client/src/queue/option-table.ts',
       'The options of a queue but its labels, for the command line and the console.',
       renderTable(),
+    ),
+    await sourceFile(
+      'cli/src/configuration/body-schemas.ts',
+      'The JSON Schemas of the bodies that `apply` sends, with the keywords by which it reads a file.',
+      renderBodySchemas(document),
     ),
     await formatted(REFERENCE, renderReference(reference)),
   ]);
 }
 
-function sdkFile(name: string, head: string, code: string): Promise<[string, string]> {
-  return formatted(join(ROOT, 'packages/client/src', name), `// ${head}\n// ${NOTICE}\n\n${code}`);
+function sourceFile(name: string, head: string, code: string): Promise<[string, string]> {
+  return formatted(join(ROOT, 'packages', name), `// ${head}\n// ${NOTICE}\n\n${code}`);
 }
 
 async function formatted(filepath: string, text: string): Promise<[string, string]> {

@@ -76,7 +76,15 @@ function localTypes(
   );
 }
 
+/** Throws when two routes that end alike differ in this. */
 export function renderAlsoInQuery(document: Document): string {
-  const pairs = operations(document).map(([route, it]) => [route, it['x-also-in-query']]);
-  return `export const ALSO_IN_QUERY: Readonly<Record<string, string>> = ${JSON.stringify(Object.fromEntries(pairs))};`;
+  const table: Record<string, string | undefined> = {};
+  for (const [route, { 'x-also-in-query': parameter }] of operations(document)) {
+    const end = /[^/]+\/:\w+(?!.*:)/.exec(route)?.[0];
+    if (end === undefined || LEFT_OUT.test(route)) continue;
+    if (end in table && table[end] !== parameter)
+      throw new Error(`${route} differs in alsoInQuery from another route with ${end}`);
+    table[end] = parameter;
+  }
+  return `export const ALSO_IN_QUERY: Readonly<Record<string, string>> = ${JSON.stringify(table)};`;
 }

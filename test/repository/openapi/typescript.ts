@@ -6,12 +6,14 @@ const REFERENCE_PREFIX = '#/components/schemas/';
 const COMMENT_COLUMNS = 100;
 
 /** The keywords that shape a type. */
-interface Schema {
+export interface Schema {
   readonly $ref?: string;
   readonly description?: string;
   readonly type?: string | readonly string[];
   readonly const?: unknown;
   readonly enum?: readonly unknown[];
+  readonly minimum?: number;
+  readonly maximum?: number;
   readonly anyOf?: readonly Schema[];
   readonly oneOf?: readonly Schema[];
   readonly allOf?: readonly Schema[];
@@ -126,7 +128,8 @@ class Declaration {
   }
 }
 
-function lookUp(schemas: object, pointer: string): Schema {
+/** Throws when `pointer` leads to nothing. */
+export function lookUp(schemas: object, pointer: string): Schema {
   const found = pointer
     .split('/')
     .reduce<object | undefined>((parent, key) => parent && Reflect.get(parent, key), schemas);

@@ -173,7 +173,7 @@ function policyOf({
   maxTtl,
 }: PolicyOptions): KeyPolicy {
   const limits = { key_rps: keyRate, key_burst: keyBurst, sub_rps: subRate, sub_burst: subBurst };
-  return { grants: grant, limits: limits as KeyPolicy['limits'], token_ttl_max_s: maxTtl };
+  return { grants: grant, limits, token_ttl_max_s: maxTtl };
 }
 
 async function findKey(queen: Queen, wanted: string): Promise<KeyRow> {

@@ -1,9 +1,11 @@
 // The declaration of an ephemeral queue in a configuration file.
 
 import type { EphemeralOptions, Queen } from '@queen-ts/client';
+import { BODY_SCHEMAS } from './body-schemas.ts';
 import { changesOf, checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { mapping, oneOf, text, whole } from './yaml-fields.ts';
+import { fieldsOf } from './schema-fields.ts';
+import { mapping, text } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
 
 /** One declaration as the file wants it. */
@@ -16,17 +18,10 @@ export interface EphemeralManifest {
 /** The options of each declared queue, by name. */
 export type Declarations = ReadonlyMap<string, EphemeralOptions>;
 
-const OPTIONS = mapping<Required<EphemeralOptions>>({
-  maxBytes: whole,
-  maxLength: whole,
-  policy: oneOf('reject', 'dropOldest'),
-  ttlSeconds: whole,
-  leaseSeconds: whole,
-  retryLimit: whole,
-  windowBuffer: mapping({ ms: whole, count: whole }, 'ms', 'count'),
-});
-
-const DECLARATION = mapping({ kind: text, name: text, options: OPTIONS }, 'name');
+const DECLARATION = mapping(
+  { kind: text, name: text, options: fieldsOf(BODY_SCHEMAS.ephemeral).options },
+  'name',
+);
 
 /** Reads a declaration of a file. */
 export function readEphemeral(reading: Reading, node: unknown): EphemeralManifest {

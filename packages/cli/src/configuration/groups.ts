@@ -6,12 +6,15 @@ import type {
   PopModeOptions,
   Queen,
   QueenError,
+  RateLimit,
   Where,
 } from '@queen-ts/client';
 import { findQueue } from '../commands/lookups.ts';
+import { BODY_SCHEMAS } from './body-schemas.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { list, mapping, oneOf, text, whole, wholeIn } from './yaml-fields.ts';
+import { fieldsOf } from './schema-fields.ts';
+import { mapping, text } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 import { normalText, where as readWhere } from './routes.ts';
 
@@ -32,43 +35,28 @@ export interface GroupManifest extends GroupSettings {
   readonly name: string;
 }
 
-export const positive = wholeIn('a whole number above 0', 1);
+/** A rate's `burst` is at most its `count`, and by default equal to it. */
+export function withBurst<T>(read: Field<T>): Field<T> {
+  return (reading, node, name) => {
+    const given = read(reading, node, name) as T & RateLimit;
+    const burst = given.burst ?? given.count;
+    if (burst > given.count) throw reading.fail(node, 'burst must be at most count');
+    return { ...given, burst };
+  };
+}
 
-export const rate: Field<NonNullable<GroupLimits['rate']>> = (reading, node, name) => {
-  const given = mapping({ count: positive, perMs: positive, burst: positive }, 'count', 'perMs')(
-    reading,
-    node,
-    name,
-  );
-  const { burst = given.count } = given;
-  if (burst > given.count) throw reading.fail(node, 'burst must be at most count');
-  return { ...given, burst };
-};
-
-const POP_OPTIONS = mapping<Required<PopModeOptions>>({
-  invisibleMs: whole,
-  maxInvisibleMs: whole,
-  maxInFlight: whole,
-  maxUnsettled: whole,
-  shareWorkers: whole,
-  maxDeliveries: whole,
-  retryLimit: whole,
-  backoffMs: list(whole),
-  expiryBackoffMs: list(whole),
-  lateAck: oneOf('accept', 'reject'),
-  deadLetter: oneOf('inherit', 'on', 'off'),
-});
+const MODE = fieldsOf(BODY_SCHEMAS.mode);
 
 const GROUP = mapping(
   {
     kind: text,
     queue: text,
     name: text,
-    mode: oneOf('ordered', 'pop'),
-    options: POP_OPTIONS,
+    mode: MODE.mode,
+    options: MODE.options,
     where: readWhere,
-    start: oneOf('now', 'all'),
-    limits: mapping({ rate, partitionRate: rate, maxInFlight: positive }),
+    start: fieldsOf(BODY_SCHEMAS.subscription).start,
+    limits: mapping(fieldsOf(BODY_SCHEMAS.limits, { rate: withBurst, partitionRate: withBurst })),
   },
   'queue',
   'name',
@@ -95,11 +83,11 @@ export async function fetchGroup(
     options,
     ownOptions = mode === 'pop' ? options : {},
   } = await queen.queue(queue).group(name).getMode();
-  const { rate: groupRate, partitionRate, maxInFlight } = await queen.admin.getLimits(queue, name);
+  const { rate, partitionRate, maxInFlight } = await queen.admin.getLimits(queue, name);
   return {
     mode,
     options: present(ownOptions),
-    limits: present({ rate: groupRate, partitionRate, maxInFlight }),
+    limits: present({ rate, partitionRate, maxInFlight }),
   };
 }
 

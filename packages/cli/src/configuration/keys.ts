@@ -2,28 +2,19 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { QueenError } from '@queen-ts/client';
-import type { Grant, KeyPolicy, Queen } from '@queen-ts/client';
+import type { KeyPolicy, Queen } from '@queen-ts/client';
+import { BODY_SCHEMAS } from './body-schemas.ts';
 import { checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { checked, mapping, text, whole } from './yaml-fields.ts';
+import { fieldsOf } from './schema-fields.ts';
+import { mapping, text } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
 
 const DEFAULT_TENANT = '00000000-0000-0000-0000-000000000001';
 const TTL_SECONDS_DEFAULT = 86_400;
 
-const KEY = mapping(
-  {
-    kind: text,
-    name: text,
-    tenant: text,
-    key_hash: text,
-    grants: checked<Grant[]>('a list of grants', Array.isArray),
-    limits: mapping({ key_rps: whole, key_burst: whole, sub_rps: whole, sub_burst: whole }),
-    token_ttl_max_s: whole,
-  },
-  'name',
-  'grants',
-);
+const { cluster_id: tenantField, ...FIELDS } = fieldsOf(BODY_SCHEMAS.key);
+const KEY = mapping({ kind: text, tenant: tenantField, ...FIELDS }, 'name', 'grants');
 
 /** A key as the file wants it. */
 export interface KeyManifest extends KeyPolicy {

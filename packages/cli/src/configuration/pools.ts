@@ -4,14 +4,15 @@ import type { Pool, PoolDefinition, PoolOverride, Queen, QueenError } from '@que
 import { QUEUE_MODE } from '../commands/lookups.ts';
 import { lineError } from '../input/lines.ts';
 import type { Source } from '../input/lines.ts';
+import { BODY_SCHEMAS } from './body-schemas.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { positive, rate } from './groups.ts';
-import { list, mapping, text, wholeIn } from './yaml-fields.ts';
+import { withBurst } from './groups.ts';
+import { fieldsOf } from './schema-fields.ts';
+import { list, mapping, text } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 
 const PAGE_SIZE = 1000;
-const WEIGHT_MAX = 1000;
 
 type Override = PoolOverride & { readonly key: string };
 
@@ -26,17 +27,15 @@ export interface PoolManifest extends PoolDefinition {
 /** The pools by name. */
 export type Pools = Map<string, PoolDefinition>;
 
-const pattern: Field<string> = (reading, node, name) => {
-  const given = text(reading, node, name);
-  if (given.split('{key}').length === 2) return given;
-  throw reading.fail(node, `${name} must contain {key} exactly once, as in "{key}/*"`);
-};
+function withKey<T>(read: Field<T>): Field<T> {
+  return (reading, node, name) => {
+    const given = read(reading, node, name);
+    if (String(given).split('{key}').length === 2) return given;
+    throw reading.fail(node, `${name} must contain {key} exactly once, as in "{key}/*"`);
+  };
+}
 
-const weight = wholeIn(`a whole number from 1 to ${WEIGHT_MAX}`, 1, WEIGHT_MAX);
-
-const LIMITS = { concurrency: positive, rate };
-
-const OVERRIDE = mapping({ key: text, ...LIMITS, weight });
+const OVERRIDE = mapping({ key: text, ...fieldsOf(BODY_SCHEMAS.poolKey, { rate: withBurst }) });
 
 /** Unlike other names, a key may be empty. */
 const overrideField: Field<Override> = (reading, node, name) => {
@@ -48,11 +47,7 @@ const overrideField: Field<Override> = (reading, node, name) => {
 const POOL = mapping(
   {
     kind: text,
-    name: text,
-    key: pattern,
-    groups: list(mapping({ queue: text, group: text, key: pattern }, 'queue')),
-    perKey: mapping(LIMITS),
-    total: mapping(LIMITS),
+    ...fieldsOf(BODY_SCHEMAS.pool, { key: withKey, rate: withBurst }),
     overrides: list(overrideField),
   },
   'name',

@@ -1,34 +1,21 @@
 // The quotas of a tenant in a configuration file.
 
 import type { Queen } from '@queen-ts/client';
+import { BODY_SCHEMAS } from './body-schemas.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { flag as enabled, mapping, text, whole } from './yaml-fields.ts';
+import { fieldsOf } from './schema-fields.ts';
+import { mapping, text } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
 
-const KINDS = ['durable', 'kv', 'streams'] as const;
+type Kind = keyof typeof BODY_SCHEMAS.quotas.properties;
+
+const KINDS = Object.keys(BODY_SCHEMAS.quotas.properties) as Kind[];
 const PAGE_SIZE = 1000;
 
-const QUOTA = mapping(
-  {
-    kind: text,
-    name: text,
-    durable: mapping({ enabled, maxQueues: whole, maxBytes: whole, maxMessagesPerSecond: whole }),
-    kv: mapping({
-      enabled,
-      maxRows: whole,
-      maxBytes: whole,
-      maxTimers: whole,
-      maxTimerHorizonSeconds: whole,
-      maxReadsPerSecond: whole,
-      maxWritesPerSecond: whole,
-    }),
-    streams: mapping({ enabled, maxQueries: whole }),
-  },
-  'name',
-);
+const QUOTA = mapping({ kind: text, name: text, ...fieldsOf(BODY_SCHEMAS.quotas) }, 'name');
 
-type Quotas = Partial<Record<(typeof KINDS)[number], object | undefined>>;
+type Quotas = Partial<Record<Kind, object | undefined>>;
 
 /** The quotas of the tenant `name` as the file wants them. */
 export type QuotaManifest = Quotas & { readonly kind: 'quota'; readonly name: string };

@@ -4,9 +4,11 @@ import { JsonText, QueenError } from '@queen-ts/client';
 import type { Queen, ScheduleOptions } from '@queen-ts/client';
 import { readDuration } from '@queen-ts/client/internal';
 import { compact, stringifyJson } from '../conventions/json.ts';
+import { BODY_SCHEMAS } from './body-schemas.ts';
 import { changesOf, checkValues, present } from './changes.ts';
 import type { Plan } from './changes.ts';
-import { flag, json, mapping, oneOf, text, texts, wholeIn } from './yaml-fields.ts';
+import { fieldsOf } from './schema-fields.ts';
+import { mapping, text } from './yaml-fields.ts';
 import type { Field, Reading } from './yaml-fields.ts';
 
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
@@ -17,22 +19,9 @@ const interval: Field<number> = (reading, node, name) => {
   throw reading.fail(node, `${name} must be a duration of at least a second, such as 15m`);
 };
 
+const { everyMs: _everyMs, ...FIELDS } = fieldsOf(BODY_SCHEMAS.schedule);
 const SCHEDULE = mapping(
-  {
-    kind: text,
-    name: text,
-    queue: text,
-    partition: text,
-    cron: text,
-    timezone: text,
-    every: interval,
-    missed: oneOf('latest', 'all', 'none'),
-    skipIfUnfinished: flag,
-    job: flag,
-    headers: texts,
-    priority: wholeIn('a whole number from 0 to 9', 0, 9),
-    payload: json,
-  },
+  { kind: text, name: text, ...FIELDS, every: interval },
   'name',
   'queue',
   'payload',
@@ -65,32 +54,12 @@ export function readSchedule(reading: Reading, node: unknown): ScheduleManifest 
 /** Reads a schedule from the broker; undefined if there is none. */
 export async function fetchSchedule(queen: Queen, name: string): Promise<Definition | undefined> {
   try {
-    const {
-      queue,
-      partition,
-      cron,
-      timezone,
-      everyMs: every,
-      missed,
-      skipIfUnfinished,
-      job,
-      headers,
-      priority,
-      payload,
-    } = await queen.schedules.get(name);
-    return normalized({
-      queue,
-      partition,
-      cron,
-      timezone,
-      every,
-      missed,
-      skipIfUnfinished,
-      job,
-      headers,
-      priority,
-      payload: stringifyJson(payload),
-    } as Definition);
+    const stored = await queen.schedules.get(name);
+    const fields = Object.keys(BODY_SCHEMAS.schedule.properties).map((it) => [
+      it === 'everyMs' ? 'every' : it,
+      Reflect.get(stored, it),
+    ]);
+    return normalized({ ...Object.fromEntries(fields), payload: stringifyJson(stored.payload) });
   } catch (error) {
     if (error instanceof QueenError && error.code === 'schedule_not_found') return undefined;
     throw error;

@@ -42,11 +42,12 @@ function converted<T>(expected: string, convert: (value: unknown) => T | undefin
 }
 
 /** A whole number within bounds, with or without quotes. */
-export function wholeIn(expected: string, min: number, max?: number): Field<number> {
-  return converted(expected, (value) => wholeOf(value, min, max));
+export function wholeIn(min: number, max?: number): Field<number> {
+  const range =
+    max === undefined ? (min > 0 ? ` of at least ${min}` : '') : ` from ${min} to ${max}`;
+  return converted(`a whole number${range}, without a unit`, (value) => wholeOf(value, min, max));
 }
 
-export const whole = wholeIn('a whole number, without a unit', 0);
 export const flag = converted('true or false', flagOf);
 
 /** One of some words, in any case. */

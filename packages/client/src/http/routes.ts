@@ -61,9 +61,10 @@ export function requestOf(route: Route, call: object = {}): Addressed {
   };
   const [method, pattern] = route.split(' ') as [Addressed['method'], string];
   const all = { ...query };
+  const end = /[^/]+\/:\w+(?!.*:)/.exec(pattern)?.[0] ?? '';
   const path = pattern.replaceAll(/:(\w+)/g, (_, name: string, at: number) => {
     const value = params[name]!;
-    const parameter = pattern.includes(':', at + 1) ? undefined : ALSO_IN_QUERY[route];
+    const parameter = pattern.includes(':', at + 1) ? undefined : ALSO_IN_QUERY[end];
     // Only a pool's key may be empty.
     const fits = value !== '.' && value !== '..' && (value !== '' || name !== 'key');
     if (fits || parameter === undefined) return segment(value);
