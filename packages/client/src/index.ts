@@ -17,7 +17,7 @@ export { JsonText } from './input/json-text.ts';
 export { CLIENT_DEFAULTS } from './core/options.ts';
 export { BUFFER_DEFAULTS } from './produce/buffers.ts';
 export { Queen } from './queen.ts';
-export { QUEUE_DEFAULTS } from './queue/queue-options.ts';
+export { QUEUE_DEFAULTS } from './queue/queue-defaults.ts';
 export { CONFLATION_UNSUPPORTED, EPHEMERAL_UNSUPPORTED } from './errors.ts';
 
 export type { BackupOptions, QueueDepth, SeekTarget } from './admin/admin.ts';

@@ -28,5 +28,5 @@ export type { Item } from './produce/items.ts';
 export { QUEUE_OPTION_ROWS } from './queue/option-table.ts';
 export type { QueueOptionRow } from './queue/option-table.ts';
 export { retriesFor } from './queue/queue-options.ts';
-export { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue/queue-defaults.ts';
+export { PRESET_DEFAULTS } from './queue/queue-defaults.ts';
 export type { GroupRow, QueueDetail, QueueList, QueueRow } from './admin/monitoring-types.ts';

@@ -24,7 +24,7 @@ export async function generateFiles(): Promise<Map<string, string>> {
     ),
     await sourceFile(
       'client/src/http/also-in-query.ts',
-      'By the last parameter of a path and the segment before it, the query parameter for a name that it cannot hold.',
+      'By a parameter of a path with the word before it, the query parameter for a name that the path cannot hold.',
       renderAlsoInQuery(document),
     ),
     await sourceFile(

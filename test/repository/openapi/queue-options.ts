@@ -10,10 +10,27 @@ import {
   QUEUE_OPTION_LIST,
 } from '@queen-ts/protocol';
 
-/** The code of `queue-defaults.ts`, which is part of every program that uses the SDK. */
+/** The options in `QUEUE_DEFAULTS`, which are those of Queen MQ's client. */
+const IN_QUEUE_DEFAULTS = [
+  'leaseTime',
+  'retryLimit',
+  'priority',
+  'delayedProcessing',
+  'windowBuffer',
+  'maxSize',
+  'retentionSeconds',
+  'completedRetentionSeconds',
+  'encryptionEnabled',
+];
+
+/** The code of `queue-defaults.ts`. Its first two constants are part of every program that uses the SDK. */
 export function renderDefaults(): string {
-  const { namespace: _namespace, task: _task, ...defaults } = CONFIGURED_QUEUE_DEFAULTS;
-  return `export const CONFIGURED_DEFAULTS = ${JSON.stringify(defaults)} as const;
+  const retries = ['retryLimit', 'backoffMs', 'backoffJitterPercent', 'maxExpiries'];
+  return `/** The broker's defaults for a configured queue. \`create()\` replaces \`retryLimit\` in a new one. */
+export const QUEUE_DEFAULTS = Object.freeze(${JSON.stringify(CONFIGURED_QUEUE_DEFAULTS, IN_QUEUE_DEFAULTS)});
+
+/** The retries of the presets. */
+export const PRESET_RETRIES = ${JSON.stringify(PRESETS.jobs, retries)} as const;
 
 /** The defaults that each preset replaces. */
 export const PRESET_DEFAULTS = ${JSON.stringify(PRESETS)} as const;`;

@@ -14,7 +14,7 @@ export interface ResponseType {
   readonly readonly?: readonly ('fields' | 'arrays')[];
   /** Programs can augment an interface, whereas an alias is assignable to a `Record`. Each stays as released. */
   readonly isInterface?: true;
-  /** It is in a request: read-only, and an optional field may be undefined. */
+  /** Programs build it, as they do a request: it is read-only, and an optional field may be undefined. */
   readonly isSent?: boolean;
   /** Only the types of routes refer to it. */
   readonly isLocal?: true;
@@ -177,6 +177,11 @@ const PARTS: Readonly<Record<string, ResponseType>> = {
     optional: ['payload', 'txnHash', 'segment', 'queueStatus', 'queuePriority'],
   },
   GaugeRange: {},
+  JobFields: {
+    schema: 'JobDetail',
+    isSent: true,
+    optional: ['partition', 'attempts', 'submittedAt'],
+  },
   KvRowFields: { schema: 'KvRow' },
   Pause: {},
   ListedGroup: { schema: 'GroupRow' },

@@ -76,15 +76,17 @@ function localTypes(
   );
 }
 
-/** Throws when two routes that end alike differ in this. */
+/** Throws when two routes have the same part of a path, and differ in this. */
 export function renderAlsoInQuery(document: Document): string {
   const table: Record<string, string | undefined> = {};
-  for (const [route, { 'x-also-in-query': parameter }] of operations(document)) {
-    const end = /[^/]+\/:\w+(?!.*:)/.exec(route)?.[0];
-    if (end === undefined || LEFT_OUT.test(route)) continue;
-    if (end in table && table[end] !== parameter)
-      throw new Error(`${route} differs in alsoInQuery from another route with ${end}`);
-    table[end] = parameter;
+  for (const [route, it] of operations(document)) {
+    const parts = (LEFT_OUT.test(route) ? null : route.match(/\w*\/:\w+/g)) ?? [];
+    for (const [i, part] of parts.entries()) {
+      const parameter = i === parts.length - 1 ? it['x-also-in-query'] : undefined;
+      if (part in table && table[part] !== parameter)
+        throw new Error(`${route} differs in alsoInQuery from another route with ${part}`);
+      table[part] = parameter;
+    }
   }
   return `export const ALSO_IN_QUERY: Readonly<Record<string, string>> = ${JSON.stringify(table)};`;
 }

@@ -221,7 +221,7 @@ function addRemove(job: Command, context: CliContext): void {
 }
 
 function childrenText({ total, ...counts }: NonNullable<JobStatus['children']>): string {
-  const some = Object.entries(counts).filter(([, count]) => count > 0);
+  const some = Object.entries(counts).filter(([, count = 0]) => count > 0);
   return [
     `${total} in all`,
     ...some.map(

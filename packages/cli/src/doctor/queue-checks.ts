@@ -1,8 +1,8 @@
 // The checks of `doctor` that find queues which can only grow, and schedules which may fire at the wrong time.
 
-import { QueenError } from '@queen-ts/client';
+import { QueenError, QUEUE_DEFAULTS } from '@queen-ts/client';
 import type { Queen, ResponseOf, ScheduleList } from '@queen-ts/client';
-import { CONFIGURED_DEFAULTS, hasRetention } from '@queen-ts/client/internal';
+import { hasRetention } from '@queen-ts/client/internal';
 import { fetchFlowControls, listFlowControls, pauseText } from '../commands/flow-control.ts';
 import { findQueue, listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
 import { routesOf } from '../commands/routes.ts';
@@ -233,8 +233,7 @@ async function checkDeadLetters(queen: Queen): Promise<Finding> {
 async function checkRetries(queen: Queen): Promise<Finding> {
   const problems = (await listQueues(queen)).flatMap((queue) => {
     const { retryLimit, backoffMs, pauseOnFailure } = queue.options;
-    const isDefault =
-      retryLimit === CONFIGURED_DEFAULTS.retryLimit && !backoffMs && !pauseOnFailure;
+    const isDefault = retryLimit === QUEUE_DEFAULTS.retryLimit && !backoffMs && !pauseOnFailure;
     return isDefault && !isOnlyKafka(queue)
       ? `${queue.name} gives up its messages in a short outage`
       : [];

@@ -236,7 +236,7 @@ export interface Routes {
     response: JobTotals;
   };
   'POST /api/v1/jobs/read': { body: ReadJobsBody; response: JobsById };
-  'GET /api/v1/jobs/:jobId': { query: 'wait' | 'timeout' | 'payload'; response: JobDetail };
+  'GET /api/v1/jobs/:jobId': { query: 'wait' | 'timeout' | 'payload'; response: JobFields };
   'GET /api/v1/jobs/:jobId/results': { query: 'from' | 'step'; response: JobResults };
   'POST /api/v1/jobs/:jobId/cancel': { query: 'force'; response: CancelledJob };
   'POST /api/v1/jobs/:jobId/retry': { query: 'dependents'; response: RetriedJob };
@@ -2247,6 +2247,79 @@ export type FoundMessageFields = {
 
 export type GaugeRange = { avg: Amount; min: Amount; max: Amount; last: Amount };
 
+/** The record of a job. */
+export type JobFields = {
+  readonly id: string;
+  readonly state:
+    | 'waiting'
+    | 'running'
+    | 'completed'
+    | 'failed'
+    | 'cancelled'
+    | 'purged'
+    | 'expired'
+    | 'erased'
+    | 'removed';
+  readonly queue: string;
+  readonly partition?: string | undefined;
+  readonly group?: string | undefined;
+  readonly key?: string | undefined;
+  /** Its deliveries, without those that were given back. */
+  readonly attempts?: number | undefined;
+  readonly submittedAt?: string | undefined;
+  readonly updatedAt: string;
+  /** Its latest delivery. */
+  readonly startedAt?: string | undefined;
+  readonly finishedAt?: string | undefined;
+  /** The end of its delay. */
+  readonly dueAt?: string | undefined;
+  readonly dependsOn?: readonly string[] | undefined;
+  readonly waitingFor?: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
+  /** It is `running`, but its lease has expired, so the next pop may deliver it again. */
+  readonly leaseExpired?: boolean | undefined;
+  /** How many steps it has ended by waiting for children. */
+  readonly step?: number | undefined;
+  /** The children of its latest step. One whose record is gone is in no state. */
+  readonly children?:
+    | {
+        readonly total: number;
+        readonly waiting: number;
+        readonly running: number;
+        readonly completed: number;
+        readonly failed: number;
+        readonly cancelled: number;
+        readonly purged: number;
+        readonly expired: number;
+        readonly erased: number;
+        readonly removed: number;
+        readonly leaseExpired?: number | undefined;
+      }
+    | undefined;
+  /** The job that has submitted it as a child. */
+  readonly parent?: string | undefined;
+  /** The step of the parent that has submitted it. */
+  readonly parentStep?: number | undefined;
+  /** It has failed only because such a job did not complete. */
+  readonly failedWith?: 'dependency' | 'child' | undefined;
+  /** It has failed, and a dependent job or a parent has waited for it. */
+  readonly hasDependents?: boolean | undefined;
+  /** Its worker acked it, and then sent no result in time. */
+  readonly resultLost?: boolean | undefined;
+  /** In a list: this node cannot decrypt its progress, result and error. */
+  readonly unreadable?: boolean | undefined;
+  /** Why its latest attempt failed, or the cause of its end. */
+  readonly error?: string | undefined;
+  readonly errorStack?: string | undefined;
+  /** The result of a job: any JSON value, as large as a message. */
+  readonly result?: unknown;
+  /** The progress of a job: any JSON value of at most 1 KiB. */
+  readonly progress?: unknown;
+  /** With `payload=true`, while its message is kept. */
+  readonly payload?: unknown;
+  /** Absent when the message has none. */
+  readonly headers?: Record<string, string> | undefined;
+};
+
 export type KvRowFields = {
   key: string;
   value?: unknown;
@@ -2850,7 +2923,7 @@ type ChangedAnswer = {
 type SubmittedJobs = { jobs: (SubmittedJob | { error: string; code: string })[] };
 
 type JobList = {
-  jobs: JobDetail[];
+  jobs: JobFields[];
   /** The `after` of the next page; absent on the last. */
   next?: string;
 };
@@ -2877,78 +2950,7 @@ type JobTotals = {
   leaseExpired: number;
 };
 
-type JobsById = { jobs: JobDetail[]; missing: string[] };
-
-/** The record of a job. */
-type JobDetail = {
-  id: string;
-  state:
-    | 'waiting'
-    | 'running'
-    | 'completed'
-    | 'failed'
-    | 'cancelled'
-    | 'purged'
-    | 'expired'
-    | 'erased'
-    | 'removed';
-  queue: string;
-  partition: string;
-  group?: string;
-  key?: string;
-  /** Its deliveries, without those that were given back. */
-  attempts: number;
-  submittedAt: string;
-  updatedAt: string;
-  /** Its latest delivery. */
-  startedAt?: string;
-  finishedAt?: string;
-  /** The end of its delay. */
-  dueAt?: string;
-  dependsOn?: string[];
-  waitingFor?: 'delay' | 'dependencies' | 'children' | 'result';
-  /** It is `running`, but its lease has expired, so the next pop may deliver it again. */
-  leaseExpired?: boolean;
-  /** How many steps it has ended by waiting for children. */
-  step?: number;
-  /** The children of its latest step. One whose record is gone is in no state. */
-  children?: {
-    total: number;
-    waiting: number;
-    running: number;
-    completed: number;
-    failed: number;
-    cancelled: number;
-    purged: number;
-    expired: number;
-    erased: number;
-    removed: number;
-    leaseExpired?: number;
-  };
-  /** The job that has submitted it as a child. */
-  parent?: string;
-  /** The step of the parent that has submitted it. */
-  parentStep?: number;
-  /** It has failed only because such a job did not complete. */
-  failedWith?: 'dependency' | 'child';
-  /** It has failed, and a dependent job or a parent has waited for it. */
-  hasDependents?: boolean;
-  /** Its worker acked it, and then sent no result in time. */
-  resultLost?: boolean;
-  /** In a list: this node cannot decrypt its progress, result and error. */
-  unreadable?: boolean;
-  /** Why its latest attempt failed, or the cause of its end. */
-  error?: string;
-  errorStack?: string;
-  /** The result of a job: any JSON value, as large as a message. */
-  result?: unknown;
-  /** The progress of a job: any JSON value of at most 1 KiB. */
-  progress?: unknown;
-  /** With `payload=true`, while its message is kept. */
-  payload?: unknown;
-  /** Absent when the message has none. */
-  headers?: Record<string, string>;
-};
+type JobsById = { jobs: JobFields[]; missing: string[] };
 
 type JobResults = {
   results: unknown[];
@@ -2976,9 +2978,9 @@ type JobResults = {
   next?: number;
 };
 
-type CancelledJob = { cancelled: boolean; job: JobDetail };
+type CancelledJob = { cancelled: boolean; job: JobFields };
 
-type RetriedJob = { retried: boolean; job: JobDetail };
+type RetriedJob = { retried: boolean; job: JobFields };
 
 type ChangedJob = {
   state:

@@ -3,11 +3,11 @@
 
 import type { QueueOptions } from '../admin/responses.ts';
 import type { Connection } from '../core/connection.ts';
-import { PRESET_DEFAULTS } from '../queue/queue-defaults.ts';
+import { PRESET_RETRIES } from '../queue/queue-defaults.ts';
 import { lookUpOptions } from '../queue/queue-options.ts';
 import type { Message } from './message.ts';
 
-const WAITS_MS = PRESET_DEFAULTS.jobs.backoffMs;
+const WAITS_MS = PRESET_RETRIES.backoffMs;
 
 /** A worker that waits by itself keeps its slot and delays `close()`. */
 const OWN_WAIT_MS_MAX = 4000;

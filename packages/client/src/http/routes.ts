@@ -61,15 +61,14 @@ export function requestOf(route: Route, call: object = {}): Addressed {
   };
   const [method, pattern] = route.split(' ') as [Addressed['method'], string];
   const all = { ...query };
-  const end = /[^/]+\/:\w+(?!.*:)/.exec(pattern)?.[0] ?? '';
-  const path = pattern.replaceAll(/:(\w+)/g, (_, name: string, at: number) => {
+  const path = pattern.replaceAll(/(\w*\/):(\w+)/g, (part, before: string, name: string) => {
     const value = params[name]!;
-    const parameter = pattern.includes(':', at + 1) ? undefined : ALSO_IN_QUERY[end];
+    const parameter = ALSO_IN_QUERY[part];
     // Only a pool's key may be empty.
     const fits = value !== '.' && value !== '..' && (value !== '' || name !== 'key');
-    if (fits || parameter === undefined) return segment(value);
+    if (fits || parameter === undefined) return before + segment(value);
     all[parameter] = value;
-    return '-';
+    return `${before}-`;
   });
   return {
     method,

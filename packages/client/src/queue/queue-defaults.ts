@@ -1,26 +1,25 @@
 // The broker's defaults for the options of a configured queue.
 // `npm run openapi` generates this file: do not edit it.
 
-export const CONFIGURED_DEFAULTS = {
+/** The broker's defaults for a configured queue. `create()` replaces `retryLimit` in a new one. */
+export const QUEUE_DEFAULTS = Object.freeze({
   leaseTime: 300,
   retryLimit: 3,
-  deadLetterQueue: true,
-  dlqAfterMaxRetries: true,
-  dedupWindowSeconds: 3600,
+  priority: 0,
   delayedProcessing: 0,
   windowBuffer: 0,
-  retentionEnabled: false,
+  maxSize: 0,
   retentionSeconds: 0,
   completedRetentionSeconds: 0,
-  maxWaitTimeSeconds: 0,
   encryptionEnabled: false,
-  retentionSinkHold: '',
-  retentionSinkHoldMaxSeconds: 604800,
-  minPopWaitTime: 0,
-  priority: 0,
-  retryDelay: 1000,
-  ttl: 3600,
-  maxSize: 0,
+});
+
+/** The retries of the presets. */
+export const PRESET_RETRIES = {
+  retryLimit: 160,
+  backoffMs: [1000, 2000, 4000, 8000, 15000, 30000, 60000, 120000, 300000, 600000],
+  backoffJitterPercent: 20,
+  maxExpiries: 20,
 } as const;
 
 /** The defaults that each preset replaces. */

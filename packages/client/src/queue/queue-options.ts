@@ -3,26 +3,13 @@
 import type { ConfiguredQueue, QueueOptions } from '../admin/responses.ts';
 import type { QueenError } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
-import { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from './queue-defaults.ts';
+import { PRESET_RETRIES } from './queue-defaults.ts';
 import type { ReadingOptions } from './where.ts';
 
 /** Options to change. One that is left out keeps its value; null restores its default. */
 export type QueueConfig = {
   readonly [Name in keyof QueueOptions]?: QueueOptions[Name] | null | undefined;
 } & { readonly namespace?: string; readonly task?: string } & ReadingOptions;
-
-/** The broker's defaults for a configured queue. `create()` replaces `retryLimit` in a new one. */
-export const QUEUE_DEFAULTS = Object.freeze({
-  leaseTime: CONFIGURED_DEFAULTS.leaseTime,
-  retryLimit: CONFIGURED_DEFAULTS.retryLimit,
-  priority: CONFIGURED_DEFAULTS.priority,
-  delayedProcessing: CONFIGURED_DEFAULTS.delayedProcessing,
-  windowBuffer: CONFIGURED_DEFAULTS.windowBuffer,
-  maxSize: CONFIGURED_DEFAULTS.maxSize,
-  retentionSeconds: CONFIGURED_DEFAULTS.retentionSeconds,
-  completedRetentionSeconds: CONFIGURED_DEFAULTS.completedRetentionSeconds,
-  encryptionEnabled: CONFIGURED_DEFAULTS.encryptionEnabled,
-});
 
 /** Creates or changes a queue. Strict mode makes the broker refuse a value for an option that has no effect. */
 export async function configureQueue(
@@ -48,14 +35,13 @@ export async function configureQueue(
 /** The retries of the presets. They outlast an outage, and end a message that crashes its worker. */
 export function retriesFor({ preset, backoffMs, maxExpiries }: QueueConfig): QueueConfig {
   if (preset) return {};
-  const { jobs } = PRESET_DEFAULTS;
   return {
-    ...(maxExpiries === undefined && { maxExpiries: jobs.maxExpiries }),
+    ...(maxExpiries === undefined && { maxExpiries: PRESET_RETRIES.maxExpiries }),
     // So many retries suit only these waits.
     ...(backoffMs === undefined && {
-      retryLimit: jobs.retryLimit,
-      backoffMs: [...jobs.backoffMs],
-      backoffJitterPercent: jobs.backoffJitterPercent,
+      retryLimit: PRESET_RETRIES.retryLimit,
+      backoffMs: [...PRESET_RETRIES.backoffMs],
+      backoffJitterPercent: PRESET_RETRIES.backoffJitterPercent,
     }),
   };
 }

@@ -220,7 +220,7 @@ export class Attempt {
     const body = `{"leaseId":${JSON.stringify(token ?? null)}${members}}`;
     try {
       const path = api`/jobs/${this.#id}/${route}`;
-      const sent = await this.#host.jobRoutes.send<JobStatus>(path, { method: 'POST', body });
+      const sent = await this.#host.jobRoutes.post<JobStatus>(path, body);
       return route === 'children' ? 'waiting' : sent.state;
     } catch (error) {
       if ((error as QueenError).code !== 'job_not_held') throw error;

@@ -4,9 +4,9 @@ import type { Connection } from '../../core/connection.ts';
 import { QueenError } from '../../errors.ts';
 import { Batcher } from '../../http/batcher.ts';
 import type { BatchEntry } from '../../http/batcher.ts';
-import type { Request, Sending } from '../../http/http-client.ts';
+import type { Sending } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
-import type { CallArguments, ResponseOf, Route } from '../../http/routes.ts';
+import type { BodyOf, CallArguments, ResponseOf, Route } from '../../http/routes.ts';
 import { callScope, scopedSender } from '../../platform/isolation.ts';
 import type { Sender } from '../../platform/isolation.ts';
 import { responseParser } from './status.ts';
@@ -47,14 +47,15 @@ export class Jobs {
     return this.#connection.http.call(route, ...input);
   }
 
-  /** Sends a request to a job route. By default it is a GET that may be repeated. */
-  async send<T>(path: string, request: Partial<Request> = {}): Promise<T> {
+  /** Posts JSON text that holds payloads to a job route. It may be repeated. */
+  async post<T>(path: string, body: string, sending?: Sending): Promise<T> {
     return this.#connection.http.send({
-      method: 'GET',
-      repeat: 'safe',
+      method: 'POST',
       path,
+      body,
+      repeat: 'safe',
       parseJson: this.#parseJson,
-      ...request,
+      ...sending,
     });
   }
 
@@ -109,8 +110,8 @@ export class Jobs {
 
   async #submitAll(texts: readonly string[]): Promise<SubmitResult[]> {
     const body = `{"jobs":[${texts.join(',')}]}`;
-    const request = { method: 'POST', body, isExpected: hasJobs } as const;
-    return (await this.send<{ jobs: SubmitResult[] }>(api`/jobs`, request)).jobs;
+    const sending = { isExpected: hasJobs };
+    return (await this.post<{ jobs: SubmitResult[] }>(api`/jobs`, body, sending)).jobs;
   }
 
   async #readAll(wanted: readonly string[]): Promise<(JobStatus | undefined)[]> {
@@ -124,13 +125,13 @@ export class Jobs {
     return wanted.map((id) => found.get(id));
   }
 
-  #find(body: object, request?: Partial<Request>): Promise<Found> {
-    return this.send(api`/jobs/read`, {
-      method: 'POST',
-      body: JSON.stringify(body),
+  #find(body: BodyOf<'POST /api/v1/jobs/read'>, sending?: Sending): Promise<Found> {
+    return this.call('POST /api/v1/jobs/read', {
+      body,
+      repeat: 'safe',
       isRead: true,
       isExpected: hasJobs,
-      ...request,
+      ...sending,
     });
   }
 }

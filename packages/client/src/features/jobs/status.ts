@@ -1,5 +1,6 @@
 // The status of a job, and how it is read from the broker's responses.
 
+import type { JobFields } from '../../admin/responses.ts';
 import type { Connection } from '../../core/connection.ts';
 import { QueenError } from '../../errors.ts';
 import { isBuiltIn, mayHaveLargeInteger } from '../../input/exact-json.ts';
@@ -29,52 +30,9 @@ export const JOB_STATES = [
 export type JobState = (typeof JOB_STATES)[number];
 
 /** What is known about a job. Times are by the broker's clock. */
-export interface JobStatus<Result = unknown> {
-  readonly id: string;
-  readonly state: JobState;
-  readonly queue: string;
-  readonly partition?: string | undefined;
-  /** Absent if the workers of any group may complete the job. */
-  readonly group?: string | undefined;
-  readonly key?: string | undefined;
-  /** What the handler reported last. */
-  readonly progress?: unknown;
+export interface JobStatus<Result = unknown> extends JobFields {
   /** What the handler returned. */
   readonly result?: Result | undefined;
-  /** Why the latest attempt failed, or what became of the job's message. */
-  readonly error?: string | undefined;
-  readonly errorStack?: string | undefined;
-  /** Its deliveries, without those that were given back. */
-  readonly attempts?: number | undefined;
-  readonly dependsOn?: readonly string[] | undefined;
-  /** Why a waiting job is not in its partition yet, `children` between two steps, or `result` while that may follow its ack. */
-  readonly waitingFor?: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
-  /** How many steps it has ended with `waitFor()`. */
-  readonly step?: number | undefined;
-  /** The children of its latest step, by state. One whose record is gone is in no state. */
-  readonly children?: Readonly<JobCounts & { total: number }> | undefined;
-  /** The id of the job that has submitted it as a child, and in which step. */
-  readonly parent?: string | undefined;
-  readonly parentStep?: number | undefined;
-  /** It has failed only because such a job did not complete. */
-  readonly failedWith?: 'dependency' | 'child' | undefined;
-  /** It has failed, and a dependent job or a parent has waited for it. */
-  readonly hasDependents?: boolean | undefined;
-  /** It is `running`, but its lease has expired: its worker may be gone, and the next pop may deliver it again. */
-  readonly leaseExpired?: boolean | undefined;
-  /** Its worker acked it, and then sent no result in time. */
-  readonly resultLost?: boolean | undefined;
-  /** Only in a list: the broker cannot decrypt its progress, result and error. */
-  readonly unreadable?: boolean | undefined;
-  readonly submittedAt?: string | undefined;
-  /** The end of its delay. */
-  readonly dueAt?: string | undefined;
-  readonly startedAt?: string | undefined;
-  readonly finishedAt?: string | undefined;
-  readonly updatedAt: string;
-  /** This and `headers` come only from `status({ payload: true })`, while the queue keeps the message. */
-  readonly payload?: unknown;
-  readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Jobs by state. `leaseExpired` is a part of `running`. */

@@ -4,8 +4,9 @@
 import type { Connection } from '../../core/connection.ts';
 import { toQueenError } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
-import type { Request } from '../../http/http-client.ts';
+import type { Sending } from '../../http/http-client.ts';
 import { Persistence } from '../../http/persistence.ts';
+import type { BodyOf } from '../../http/routes.ts';
 import { BusyMap } from '../../platform/busy-map.ts';
 import { SYSTEM_TIMERS } from '../../platform/time.ts';
 import { isOpen, jobNotFound } from './status.ts';
@@ -42,7 +43,10 @@ export interface Waiter {
 }
 
 /** Resolves with undefined if a proxy has ended the poll. */
-type Find = (body: object, request: Partial<Request>) => Promise<Found | undefined>;
+type Find = (
+  body: BodyOf<'POST /api/v1/jobs/read'>,
+  sending: Sending,
+) => Promise<Found | undefined>;
 
 interface Poll {
   /** Its jobs that someone still waits for. */

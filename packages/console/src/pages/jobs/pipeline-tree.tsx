@@ -149,6 +149,8 @@ function Steps({ job, path }: Props): ReactNode {
 }
 
 function Counts({ job: { children } }: Pick<Props, 'job'>): ReactNode {
-  const counts = Object.entries(children ?? {}).filter(([name, n]) => name !== 'total' && n > 0);
+  const counts = Object.entries(children ?? {}).filter(
+    ([name, n = 0]) => name !== 'total' && n > 0,
+  );
   return <small>{counts.map(([state, count]) => `${count} ${state}`).join(', ')}</small>;
 }

@@ -96,7 +96,7 @@ export function jobsResponse(edge: Edge, jobs: readonly JobView[], rest: object)
   return jsonOfParts(parts);
 }
 
-export function jsonOfParts(parts: JsonParts, status = 200): Response {
+function jsonOfParts(parts: JsonParts, status = 200): Response {
   const chunks: Uint8Array[] = [];
   let text = '';
   for (const part of parts) {

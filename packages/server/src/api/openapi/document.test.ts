@@ -19,6 +19,14 @@ describe('the document', () => {
     expect(names.filter((name, i) => names.indexOf(name) !== i)).toEqual([]);
   });
 
+  test('has every object that a feature exports as a schema', () => {
+    const { schemas: had } = buildDocument().components;
+    const exported = FEATURES.flatMap(({ schemas }) => Object.entries(schemas));
+    const unused = exported.filter(([name, it]) => it instanceof z.ZodObject && !(name in had));
+    // These are only the bases of other schemas.
+    expect(unused.map(([name]) => name)).toEqual(['PushItem', 'Node']);
+  });
+
   test('refers only to what it has, and has nothing that it does not refer to', () => {
     const document = buildDocument();
     const text = JSON.stringify(document);
