@@ -36,6 +36,7 @@ test.each([
   ['kind: Pool\nkey: {key}', '.yaml', 'line 2: key must be text: put it in quotes'],
   [yaml('every:\u00a01h\npayload: 1'), '.yaml', 'line 4: there is a no-break space'],
   [yaml('payload:\n  a:\u00a01'), '.yaml', 'line 5: there is a no-break space'],
+  ['```yaml\nname: q\n```', '.yaml', 'line 1: this is a code fence of Markdown: remove it'],
   [yaml('priority: 10'), '.yaml', 'line 4: priority must be a whole number from 0 to 9'],
   [
     'kind: Group\noptions:\n  invisibleMs: 30',

@@ -45,6 +45,7 @@ export function withoutComments(json: string): string {
 /** The cause of a parser's error, from the text of its line. */
 export function causeOf({ message, code }: YAMLError, line: string): string {
   const unquoted = line.replaceAll(/"[^"]*"|'[^']*'|\s#.*/g, '""');
+  if (line.startsWith('```')) return 'this is a code fence of Markdown: remove it';
   if (/^\s*\/[/*]|\s\/\//.test(unquoted)) return COMMENT;
   if (unquoted.includes('\u00a0')) return NO_BREAK_SPACE;
   if (/[“”„‘’]/.test(unquoted)) return CURLY_QUOTES;
