@@ -2,7 +2,7 @@
 
 import { unexpectedResponse } from '../../http/failures.ts';
 import type { HttpClient } from '../../http/http-client.ts';
-import type { BodyOf } from '../../http/routes.ts';
+import type { BodyOf, ResponseOf } from '../../http/routes.ts';
 import { knownKeys } from '../../input/arguments.ts';
 import type { Kv } from '../kv/kv.ts';
 import { ttlSecondsOf } from '../kv/operations.ts';
@@ -96,7 +96,7 @@ export class Locks {
   }
 
   /** Sends operations, in the form of the HTTP API, as one atomic call. Resolves with their results. */
-  batch(operations: readonly object[]): Promise<Record<string, unknown>[]> {
+  batch(operations: readonly object[]): Promise<ResponseOf<'POST /api/v1/locks'>['results']> {
     return this.#send(operations, Infinity);
   }
 
@@ -131,7 +131,7 @@ export class Locks {
   async #send(
     operations: readonly object[],
     timeoutMsMax: number,
-  ): Promise<Record<string, unknown>[]> {
+  ): Promise<ResponseOf<'POST /api/v1/locks'>['results']> {
     const body = await this.#http.call('POST /api/v1/locks', {
       body: { operations } as BodyOf<'POST /api/v1/locks'>,
       timeoutMsMax,
