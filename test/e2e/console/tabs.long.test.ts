@@ -1,6 +1,7 @@
 // The SDK in several tabs of a real browser, which share six connections to the broker.
 
 import { join } from 'node:path';
+// @boundaries-ignore the root of the workspace has it
 import { build } from 'vite';
 import { expect, onTestFinished, test } from 'vitest';
 import { BrokerProcess } from '../../support/broker-process.ts';

@@ -1,5 +1,6 @@
 // Opens more watches than Bun's `fetch` has slots, and then pushes to them with `fetch`.
 
+// @boundaries-ignore it runs in a project that has installed the package
 import { watch } from 'queen-ts';
 
 const url = process.argv[2];
