@@ -4,6 +4,7 @@
 import { ok } from 'node:assert/strict';
 import { formatUuid } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
+import type { ManualEngine } from '@queen-ts/engine/testing';
 import { modelRemoveDeadLetters } from './admin.ts';
 import { countExpiry, expiredLeases, isLastLease } from './retries.ts';
 import type { Place } from './retries.ts';
@@ -46,7 +47,7 @@ export function followJitter(engine: Engine, model: ModelQueues): void {
 }
 
 /** Runs the sweep, which must give up every message whose last lease has expired. */
-export function sweep(engine: Engine, model: ModelQueues, nowUs: number): void {
+export function sweep(engine: ManualEngine, model: ModelQueues, nowUs: number): void {
   while (!engine.planSweep());
   followExpiries(engine, model, nowUs);
   // A limit that was lowered after the expiry is applied by the next pop.

@@ -3,7 +3,8 @@
 
 import { deepStrictEqual } from 'node:assert/strict';
 import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
-import { checkTotals, dump, MemoryPayloads } from '@queen-ts/engine/testing';
+import { checkTotals, dump, MemoryPayloads, withManualPasses } from '@queen-ts/engine/testing';
+import type { ManualEngine } from '@queen-ts/engine/testing';
 import type { EngineLimits, EngineOptions, EntryParts, FrozenState } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 
@@ -22,15 +23,15 @@ export class Replicas {
   compareEvery = 1;
   readonly #limits: EngineLimits;
   readonly #entries: Entry[] = [];
-  #leader: Engine;
-  #replica: Engine;
+  #leader: ManualEngine;
+  #replica: ManualEngine;
   #index = 0;
   #engines = 0;
   #digestBefore = '';
   #frozen: FrozenState | undefined = undefined;
 
   constructor(limits: Partial<EngineLimits>) {
-    this.#limits = { ...ENGINE_LIMITS_DEFAULT, ...limits };
+    this.#limits = { ...ENGINE_LIMITS_DEFAULT, passes: undefined, ...limits };
     this.#leader = this.#newEngine();
     this.#replica = this.#newEngine();
     this.open(START_US);
@@ -39,7 +40,7 @@ export class Replicas {
     this.close();
   }
 
-  get leader(): Engine {
+  get leader(): ManualEngine {
     return this.#leader;
   }
 
@@ -105,7 +106,7 @@ export class Replicas {
       if (entry.index > frozen.closedIndex) restored.apply(entry);
     }
     this.#expectSame(restored, 'restored engine');
-    this.#replica = restored;
+    this.#replica = withManualPasses(restored);
   }
 
   #expectSame(other: Engine, who: string): void {
@@ -119,8 +120,8 @@ export class Replicas {
     );
   }
 
-  #newEngine(): Engine {
-    return new Engine(this.#engineOptions());
+  #newEngine(): ManualEngine {
+    return withManualPasses(new Engine(this.#engineOptions()));
   }
 
   /**

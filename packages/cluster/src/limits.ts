@@ -36,21 +36,6 @@ export interface BrokerLimits {
   readonly parkedPopsMax: number;
   /** Seeks and deletions that may be under way at once, each over several cycles. */
   readonly longCommandsMax: number;
-  /** Partitions of deleted queues that one cycle removes. */
-  readonly housekeepingPartitionsMax: number;
-  /** Time from the start of one retention pass to the next (`RETENTION_INTERVAL`). */
-  readonly retentionIntervalUs: number;
-  /** Time from the start of one search for idle partitions to the next. */
-  readonly cleanupIntervalUs: number;
-  /** How long a partition is empty and unused before it is removed (`PARTITION_CLEANUP_DAYS`). */
-  readonly partitionIdleUs: number;
-  /** Partitions visited in one step of either pass, and the usual time between two steps. */
-  readonly upkeepVisitsMax: number;
-  readonly upkeepStepUs: number;
-  /** Time between two sweeps of the hand-outs of pop mode groups. */
-  readonly sweepIntervalUs: number;
-  /** Time between two steps of a sweep that needs more than one. */
-  readonly sweepStepUs: number;
   /** Reads of the state that may run at once. */
   readonly readsMax: number;
   /** Time that reads get in one turn of the event loop; the last slice may take a little longer. */
@@ -99,14 +84,6 @@ export const BROKER_LIMITS_DEFAULT: BrokerLimits = {
   appendInFlightBytesMax: 8 * 1024 * 1024,
   parkedPopsMax: 100_000,
   longCommandsMax: 256,
-  housekeepingPartitionsMax: 1000,
-  retentionIntervalUs: 5_000_000,
-  cleanupIntervalUs: 600_000_000,
-  partitionIdleUs: 30 * 86_400_000_000,
-  upkeepVisitsMax: 4096,
-  upkeepStepUs: 100_000,
-  sweepIntervalUs: 250_000,
-  sweepStepUs: 50_000,
   readsMax: 1024,
   readTurnUs: 1000,
   watchedPartitionsMax: 65_536,

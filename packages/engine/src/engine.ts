@@ -38,9 +38,8 @@ import { readDeadLetters } from './messaging/dead-letters/list.ts';
 import type { DeadLetterFilter, DeadLetterList } from './messaging/dead-letters/list.ts';
 import { topicViewOf } from './messaging/lanes/queries.ts';
 import type { TopicView } from './messaging/lanes/queries.ts';
-import { planHousekeeping } from './messaging/partitions/remove-deleted.ts';
+import { passesOf } from './messaging/passes.ts';
 import { planCommand } from './messaging/plan-command.ts';
-import { needsSweep, planSweep } from './messaging/pop-mode/sweep.ts';
 import { holdUs } from './messaging/pop/hold.ts';
 import { noteUnmarked } from './messaging/push/kept-offsets.ts';
 import {
@@ -50,9 +49,6 @@ import {
   refuseResend,
   rememberedForm,
 } from './messaging/requests/repeats.ts';
-import { planCleanup, planRetention } from './messaging/retention/retention.ts';
-import { planLaneCleanup } from './messaging/topic-cleanup/cleaner.ts';
-import { planKeyCleanup } from './messaging/topic-cleanup/key-sweep.ts';
 import { Scheduler } from './state/background/scheduler.ts';
 import { DigestHistory } from './state/digest-history.ts';
 import { drainSignals } from './state/drain-signals.ts';
@@ -76,7 +72,7 @@ import { Routes } from './state/routing/routes.ts';
 /** The state of all queues, and the rules that change it. */
 export class Engine {
   readonly #features = new FeatureSet(FEATURES);
-  readonly #scheduler = new Scheduler(FEATURES.flatMap(({ background }) => background ?? []));
+  readonly #scheduler: Scheduler;
   readonly #state: State;
   readonly #context: PlanContext;
   readonly #payloads: EntryPayloads;
@@ -111,6 +107,8 @@ export class Engine {
       delays: DELAYS,
       jobsOf: (context) => new JobTracker(context),
     });
+    const ofFeatures = FEATURES.flatMap(({ background }) => background ?? []);
+    this.#scheduler = new Scheduler([...ofFeatures, ...passesOf(this.#context)]);
   }
 
   /** Time of the newest entry planned or applied, in microseconds; 0 before the first. */
@@ -236,6 +234,11 @@ export class Engine {
     return this.#state.blocks.waits.isStalled;
   }
 
+  /** Whether retention has had work in the open cycle. */
+  get hasCycleRetention(): boolean {
+    return this.#context.retentionUs === this.#state.nowUs;
+  }
+
   /** Size of the open cycle's entry so far, in bytes. */
   get cycleEntryBytes(): number {
     return this.#context.entryBytes;
@@ -295,64 +298,29 @@ export class Engine {
     return this.#context.within(command, holdUs);
   }
 
-  /**
-   * Removes up to `budget` partitions of deleted queues. Inside a cycle. Returns how many it removed;
-   * fewer than the budget means that nothing is left to do.
-   */
-  planHousekeeping(budget: number): number {
-    return this.#step((context) => planHousekeeping(context, budget));
-  }
-
-  /**
-   * Looks at up to `budget` partitions of queues with a retention rule and removes the appends that
-   * it allows. Inside a cycle. Returns whether the pass over all of them is complete.
-   */
-  planRetention(budget: number): boolean {
-    return this.#step((context) => planRetention(context, budget));
-  }
-
-  /**
-   * Looks at up to `budget` partitions and removes those that are empty, without dead letters, and
-   * were not written, claimed or acked for `idleUs`. Inside a cycle. Returns whether the pass over
-   * all of them is complete.
-   */
-  planCleanup(limits: { readonly budget: number; readonly idleUs: number }): boolean {
-    return this.#step((context) => planCleanup(context, limits));
-  }
-
-  /** As {@link planRetention}, for one of the two passes that free what Kafka's rules remove from topics. */
-  planTopicCleanup(pass: 'lanes' | 'keys', budget: number): boolean {
-    const plan = pass === 'lanes' ? planLaneCleanup : planKeyCleanup;
-    return this.#step((context) => plan(context, budget));
-  }
-
-  /** Whether {@link planSweep} should run a few times a second. */
-  get needsSweep(): boolean {
-    return needsSweep(this.#context);
-  }
-
-  /**
-   * Ends messages that have used up their deliveries, and completes mode changes. Inside a cycle.
-   * Returns false when it stopped at its work limit and should be called again at once.
-   */
-  planSweep(): boolean {
-    return this.#step(planSweep);
-  }
-
-  /** When {@link planDue} has work next, in microseconds of log time; Infinity when it has none. */
+  /** When {@link planDue} needs a cycle next, in microseconds of log time; Infinity when it has no work. */
   nextDeadlineUs(): number {
     return this.#scheduler.nextUs(this.#state);
   }
 
   /** Does a bounded part of the background work that is due, in turns by tenant and queue. Inside a cycle. */
   planDue(): void {
-    this.#step(() => this.#scheduler.run(this.#context));
+    this.planStep(() => this.#scheduler.run(this.#context));
+  }
+
+  /** Runs a step of background work within the limit in bytes that a command has. Inside a cycle. */
+  planStep<T>(plan: (context: PlanContext) => T): T {
+    this.#assertOpen();
+    this.#context.startStep();
+    const result = plan(this.#context);
+    this.#context.checkStepBytes();
+    return result;
   }
 
   /** Copies a bounded number of messages to the queues that read them. Inside a cycle. */
   planRoutes(): void {
     if (this.#routes.due.size + this.#routes.resumable.size > 0)
-      this.#context.quarantine.run(ROUTING_JOB, () => this.#step(planRouting));
+      this.#context.quarantine.run(ROUTING_JOB, () => this.planStep(planRouting));
   }
 
   /** Keys of receipts, newest first. */
@@ -525,19 +493,11 @@ export class Engine {
   }
 
   #planCommand(command: Command): Outcome {
+    this.#context.commandUs = this.#state.nowUs;
     this.#context.startStep();
     const outcome = planCommand(this.#context, command);
     this.#context.checkStepBytes();
     return outcome;
-  }
-
-  /** Runs a step of background work within the limit in bytes that a command has. */
-  #step<T>(plan: (context: PlanContext) => T): T {
-    this.#assertOpen();
-    this.#context.startStep();
-    const result = plan(this.#context);
-    this.#context.checkStepBytes();
-    return result;
   }
 
   #remember(request: RequestId, outcome: Outcome, command: Command): void {

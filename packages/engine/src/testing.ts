@@ -2,6 +2,7 @@
 
 export { Overtaken } from './state/overtaken.ts';
 export { PlanContext } from './state/plan-context.ts';
+export { PartitionSweep } from './state/partition-sweep.ts';
 export { Totals } from './state/totals/totals.ts';
 export { ackCommand, popCommand, pushCommand } from './testing/commands.ts';
 export type { AckItem, PopFields, PushItem } from './testing/commands.ts';
@@ -13,6 +14,8 @@ export { dump } from './testing/dump.ts';
 export { checkTotals } from './testing/full-count.ts';
 export { laneRecords, recordsOf } from './testing/lanes.ts';
 export type { LaneRecord } from './testing/lanes.ts';
+export { withManualPasses } from './testing/manual-passes.ts';
+export type { ManualEngine } from './testing/manual-passes.ts';
 export { liveRanges } from './testing/live-ranges.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';
 export { FEATURES } from './features.ts';

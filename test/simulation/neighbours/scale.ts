@@ -3,7 +3,7 @@
 
 import { BROKER_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import type { BrokerLimits } from '@queen-ts/cluster';
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { ENGINE_LIMITS_DEFAULT, PASS_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { EngineLimits } from '@queen-ts/engine';
 import { JOB_LIMITS, KV_LIMITS, TIMER_LIMITS_DEFAULT } from '@queen-ts/protocol';
 
@@ -52,20 +52,16 @@ export const SCALED_ENGINE_LIMITS: EngineLimits = {
     timersFiredMax: rows,
   }),
   stateBytesMax: 1024 * 1024,
+  passes: { ...scaled(PASS_LIMITS_DEFAULT, { visitsMax: rows }), retentionIntervalUs: 500_000 },
 };
 
-export const SCALED_BROKER_LIMITS: BrokerLimits = {
-  ...scaled(BROKER_LIMITS_DEFAULT, {
-    cycleEntryBytesMax: sum,
-    cycleBytesMax: sum,
-    appendBytesMax: sum,
-    pipelinedBytesMin: sum,
-    laneCostBytesMax: rows,
-    cycleCostBytesMax: rows,
-    cycleCommandsMax: rows,
-    housekeepingPartitionsMax: rows,
-    upkeepVisitsMax: rows,
-    checkpointLogBytesMin: value,
-  }),
-  retentionIntervalUs: 500_000,
-};
+export const SCALED_BROKER_LIMITS: BrokerLimits = scaled(BROKER_LIMITS_DEFAULT, {
+  cycleEntryBytesMax: sum,
+  cycleBytesMax: sum,
+  appendBytesMax: sum,
+  pipelinedBytesMin: sum,
+  laneCostBytesMax: rows,
+  cycleCostBytesMax: rows,
+  cycleCommandsMax: rows,
+  checkpointLogBytesMin: value,
+});

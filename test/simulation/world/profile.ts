@@ -3,7 +3,7 @@
 
 import { BROKER_LIMITS_DEFAULT, LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import type { BrokerLimits, LogLimits } from '@queen-ts/cluster';
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { ENGINE_LIMITS_DEFAULT, PASS_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { EngineLimits } from '@queen-ts/engine';
 import type { Features } from './features.ts';
 import type { StoreProfile } from './segments.ts';
@@ -222,8 +222,7 @@ function anyProfile(dice: Dice): LogProfile {
     },
     features: {},
     workload: workloadOf(dice),
-    limits: limitsOf(dice),
-    engineLimits: ENGINE_LIMITS_DEFAULT,
+    ...limitsOf(dice),
     logLimits: logLimitsOf(dice),
     driftPpm: dice.pick([0, 100, 10_000]),
     skewUs: dice.pick([0, 50_000]),
@@ -357,8 +356,8 @@ function workloadOf(dice: Dice): WorkloadProfile {
   };
 }
 
-function limitsOf(dice: Dice): BrokerLimits {
-  return {
+function limitsOf(dice: Dice): Pick<LogProfile, 'limits' | 'engineLimits'> {
+  const { retentionIntervalUs, ...limits } = {
     ...BROKER_LIMITS_DEFAULT,
     queuedCommandsMax: dice.pick([2, 64, 16_384]),
     queuedBytesMax: dice.pick([500, 1_000_000]),
@@ -373,6 +372,8 @@ function limitsOf(dice: Dice): BrokerLimits {
     parkedPopsMax: dice.pick([1, 3, 100_000]),
     checkpointLogBytesMin: dice.pick([1, 500, 1_500, 10_000]),
   };
+  const passes = { ...PASS_LIMITS_DEFAULT, retentionIntervalUs };
+  return { limits, engineLimits: { ...ENGINE_LIMITS_DEFAULT, passes } };
 }
 
 /** Mostly the log is cut as soon as it may be, so that whoever was away needs a snapshot. */

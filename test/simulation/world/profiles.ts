@@ -61,16 +61,20 @@ function usual(seed: number, always: Features = {}): Profile {
   const profile = withAge(themedProfile(seed), new Dice(seed, AGE_STREAM));
   const features = { ...featuresOf(seed, profile.engineLimits), ...always };
   // Retention's timer also runs the compaction.
-  const limits = {
-    ...profile.limits,
+  const passes = {
+    ...profile.engineLimits.passes!,
     ...((features.compaction || features.mixed) && { retentionIntervalUs: 100_000 }),
   };
+  const engineLimits = { ...profile.engineLimits, passes };
   // The mixed workload needs time for its retention, and pauses between the faults to get anywhere.
   const times = features.mixed && {
     safetyUs: Math.max(profile.safetyUs, MIXED_SAFETY_US_MIN),
     faultEveryUs: Math.max(profile.faultEveryUs, MIXED_SAFETY_US_MIN / 12),
   };
-  return withSegments({ ...profile, features, limits, ...times }, new Dice(seed, STORE_STREAM));
+  return withSegments(
+    { ...profile, features, engineLimits, ...times },
+    new Dice(seed, STORE_STREAM),
+  );
 }
 
 /** One member has a lasting fault before the random ones begin. Raft has its default timing. */

@@ -1,6 +1,7 @@
 // Limits that a real cluster meets only with megabytes or thousands of rows, made so small that the few messages of
 // a simulation meet them all the time.
 
+import type { EngineLimits } from '@queen-ts/engine';
 import type { Dice } from './dice.ts';
 import type { LogProfile } from './profile.ts';
 
@@ -19,6 +20,7 @@ export function withSmallLimits(profile: LogProfile, dice: Dice): LogProfile {
     ...profile.limits,
     ...(hasSmallEntries && { cycleEntryBytesMax: dice.pick([64, 600]) }),
   };
+  const passes = profile.engineLimits.passes!;
   const engineLimits = {
     ...profile.engineLimits,
     ...(hasSmallEntries && {
@@ -27,23 +29,25 @@ export function withSmallLimits(profile: LogProfile, dice: Dice): LogProfile {
       deadLetterBytesMax: 1,
     }),
   };
+  const { stepUs, visitsMax, ...small } = lowered(
+    { ...limits, stepUs: passes.stepUs, visitsMax: passes.visitsMax },
+    { cycleCostBytesMax: [1, 8000], laneCostBytesMax: [1, 4000], stepUs: [20_000], visitsMax: [2] },
+  );
   return {
     ...profile,
-    limits: lowered(limits, {
-      cycleCostBytesMax: [1, 8000],
-      laneCostBytesMax: [1, 4000],
-      housekeepingPartitionsMax: [1],
-      upkeepVisitsMax: [2],
-    }),
-    engineLimits: lowered(engineLimits, {
-      checkpointPieceBytesMax: [100, 700],
-      commandWorkMax: [30, 60],
-      popBytesMax: [1, 5000],
-      partitionsScannedMax: [2],
-      headersReadMax: [1],
-      stepRowsMax: [1, 3],
-      timersFiredMax: [1],
-      ackStepCostBytes: [1],
-    }),
+    limits: small,
+    engineLimits: lowered<EngineLimits>(
+      { ...engineLimits, passes: { ...passes, stepUs, visitsMax } },
+      {
+        checkpointPieceBytesMax: [100, 700],
+        commandWorkMax: [30, 60],
+        popBytesMax: [1, 5000],
+        partitionsScannedMax: [2],
+        headersReadMax: [1],
+        stepRowsMax: [1, 3],
+        timersFiredMax: [1],
+        ackStepCostBytes: [1],
+      },
+    ),
   };
 }

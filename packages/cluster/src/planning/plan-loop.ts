@@ -439,6 +439,6 @@ export class PlanLoop {
         this.#planner.nextHoldEndUs,
       );
     }
-    this.#deadlines.arm(Math.min(dueUs, this.#planner.urgentUpkeepUs));
+    this.#deadlines.arm(dueUs);
   }
 }

@@ -25,7 +25,6 @@ import type { LoadingPops } from './loading-pops.ts';
 import { LongCommands } from './long-commands.ts';
 import type { ParkedPops } from './parked-pops.ts';
 import { notifySignals } from './signals.ts';
-import { Upkeep } from './upkeep.ts';
 
 /** A request and its planned outcome, which is sent once the cycle's entry is committed. */
 export interface Settlement {
@@ -87,14 +86,14 @@ export class Planner {
   #cycleEngine: Engine | undefined;
   #settlements: Settlement[] = [];
   #monotonicUs = 0;
-  readonly #upkeep: Upkeep;
   readonly #long: LongCommands;
   #isCostly = false;
   /** Parked pops that could claim messages but wait for a fuller batch. */
   readonly #held = new Set<PopRequest>();
   /** No pop's hold ends before this time. */
   #nextHoldEndUs = Infinity;
-  #isEntryWanted = false;
+  /** When a full disk gets its next empty entry, in monotonic time. */
+  #emptyEntryUs = 0;
   /** Whether this cycle takes large commands, and whether the last one did. */
   #isTurnOfLarge = true;
   #hasTakenLarge = false;
@@ -111,19 +110,12 @@ export class Planner {
     () => this.#engine.planRoutes(),
     () => this.#wakeParked(),
     () => this.#planPolls(),
-    () =>
-      (this.#isEntryWanted = this.#upkeep.run(
-        this.#engine,
-        this.#monotonicUs,
-        this.#settlements.length > 0,
-      )),
   ];
   /** The phase at which to resume after a full cycle; 0 after a complete one. */
   #firstPhase = 0;
 
   constructor(parts: PlannerParts) {
     this.#parts = parts;
-    this.#upkeep = new Upkeep(parts, parts.guard.quarantine);
     this.#long = new LongCommands(parts.limits.longCommandsMax);
   }
 
@@ -131,7 +123,7 @@ export class Planner {
   hasWork(nowUs: number): boolean {
     if (this.#firstPhase > 0) return true;
     return (
-      this.#parts.parked.hasDueLists || this.#upkeep.isDue(nowUs) || this.nextHoldEndUs <= nowUs
+      this.#parts.parked.hasDueLists || this.#needsEmptyEntry(nowUs) || this.nextHoldEndUs <= nowUs
     );
   }
 
@@ -140,9 +132,9 @@ export class Planner {
     return this.#nextHoldEndUs;
   }
 
-  /** When upkeep needs a cycle before the next tick, in monotonic time; otherwise Infinity. */
-  get urgentUpkeepUs(): number {
-    return this.#upkeep.urgentUs;
+  /** Deleted data leaves a full disk only after two newer checkpoints, and those need new entries. */
+  #needsEmptyEntry(nowUs: number): boolean {
+    return this.#emptyEntryUs <= nowUs && this.#parts.isDiskFull();
   }
 
   /**
@@ -207,7 +199,7 @@ export class Planner {
   }
 
   #runCycle(engine: Engine, time: CycleTime): PlannedCycle {
-    const { versions, activity, clock } = this.#parts;
+    const { versions, activity, clock, pacer, limits } = this.#parts;
     const { quarantine } = this.#parts.guard;
     this.#settlements = [];
     this.#monotonicUs = time.monotonicUs;
@@ -242,13 +234,12 @@ export class Planner {
     if (engine.site.fence !== undefined) return this.#runFencedCycle(engine);
     engine.planProtections();
     engine.advanceTo(time.stampUs);
-    this.#isEntryWanted = false;
     this.#runPhases();
     if (engine.isCycleStalled) this.pausedUntilUs = clock.monotonicUs() + STALL_PAUSE_US;
-    const entry = engine.closeCycle(this.#isEntryWanted);
-    // Busy upkeep may wait for a read, and without an entry nothing else lets that end.
-    this.#isCostly ||= entry === undefined && this.#upkeep.urgentUs < Infinity;
-    return { entry, settlements: this.#settlements };
+    if (engine.hasCycleRetention) pacer.noteStep('retention');
+    const isEntryWanted = this.#needsEmptyEntry(time.monotonicUs);
+    if (isEntryWanted) this.#emptyEntryUs = time.monotonicUs + limits.fullDiskCheckpointUs;
+    return { entry: engine.closeCycle(isEntryWanted), settlements: this.#settlements };
   }
 
   /**
@@ -384,8 +375,6 @@ export class Planner {
     const outcome = this.#parts.guard.plan(this.#engine, request, command);
     if (outcome === undefined) return;
     if (this.#waitsForDisk(request, outcome)) return;
-    if (outcome.kind === 'deleteQueue' || outcome.kind === 'deleteGroup')
-      this.#upkeep.noteDeletion();
     if (request instanceof PopRequest && request.wait && isEmptyPop(outcome)) {
       this.#park(request, outcome);
       return;

@@ -1,7 +1,8 @@
 // Several brokers in one process under virtual time, with a network that tests can cut.
 
 import { cloneBytes, SeededRng } from '@queen-ts/base';
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { ENGINE_LIMITS_DEFAULT, PASS_LIMITS_DEFAULT } from '@queen-ts/engine';
+import type { PassLimits } from '@queen-ts/engine';
 import type { Message, NodeId } from '@queen-ts/raft';
 import { MemorySnapshotStore } from '@queen-ts/raft/testing';
 import type { MemoryCheckpointStore } from '@queen-ts/raft/testing';
@@ -17,6 +18,8 @@ import type { TestDisk } from './test-disk.ts';
 
 /** The network latency, in microseconds. */
 const LATENCY_US = 200;
+
+type TestLimits = Partial<BrokerLimits> & { readonly passes?: Partial<PassLimits> };
 
 /** Three founding members. */
 export class TestCluster {
@@ -37,17 +40,19 @@ export class TestCluster {
   /** The cluster version that nodes are held at from their next start; undefined: the newest. */
   hold: number | undefined;
   readonly #ids = [1, 2, 3] as NodeId[];
+  readonly #passes: PassLimits;
   #starts = 0;
   #numberMin = 1;
 
   /** @param limits replace the default ones. */
-  constructor(limits: Partial<BrokerLimits> = {}, logLimits: Partial<LogLimits> = {}) {
+  constructor(limits: TestLimits = {}, logLimits: Partial<LogLimits> = {}) {
+    this.#passes = { ...PASS_LIMITS_DEFAULT, ...limits.passes };
     this.limits = { ...BROKER_LIMITS_DEFAULT, ...limits };
     this.logLimits = { ...LOG_LIMITS_DEFAULT, ...logLimits };
   }
 
   static async start(
-    limits: Partial<BrokerLimits> = {},
+    limits: TestLimits = {},
     logLimits: Partial<LogLimits> = {},
     hold?: number,
     numberMin = 1,
@@ -113,7 +118,11 @@ export class TestCluster {
         clock: this.time,
         rng: new SeededRng(id + 100 * this.#starts),
         scheduler: this.time,
-        engineLimits: { ...ENGINE_LIMITS_DEFAULT, numberMin: this.#numberMin },
+        engineLimits: {
+          ...ENGINE_LIMITS_DEFAULT,
+          numberMin: this.#numberMin,
+          passes: this.#passes,
+        },
         limits: this.limits,
         logLimits: this.logLimits,
         electionMs: 1000,

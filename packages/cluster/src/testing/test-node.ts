@@ -1,7 +1,8 @@
 // One broker on in-memory stores under virtual time, driven by plain objects.
 
 import { SeededRng, UuidMinter } from '@queen-ts/base';
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { ENGINE_LIMITS_DEFAULT, PASS_LIMITS_DEFAULT } from '@queen-ts/engine';
+import type { PassLimits } from '@queen-ts/engine';
 import { ackCommand, popCommand, pushCommand } from '@queen-ts/engine/testing';
 import type { AckItem, PopFields, PushItem } from '@queen-ts/engine/testing';
 import type { Outcome, OutcomeOf, RequestId } from '@queen-ts/protocol';
@@ -57,6 +58,7 @@ export interface TestNodeOptions {
   readonly checkpoints?: MemoryCheckpointStore;
   readonly time?: ManualTime;
   readonly limits?: Partial<BrokerLimits>;
+  readonly passes?: Partial<PassLimits>;
   readonly diskGate?: DiskGate;
   readonly onStall?: (stall: Stall) => void;
 }
@@ -123,7 +125,10 @@ export class TestNode {
         scheduler: time,
         ...(options.diskGate !== undefined && { diskGate: options.diskGate }),
         ...(options.onStall && { onStall: options.onStall }),
-        engineLimits: ENGINE_LIMITS_DEFAULT,
+        engineLimits: {
+          ...ENGINE_LIMITS_DEFAULT,
+          passes: { ...PASS_LIMITS_DEFAULT, ...options.passes },
+        },
         limits: { ...BROKER_LIMITS_DEFAULT, ...options.limits },
         electionMs: 1000,
         heartbeatMs: 100,

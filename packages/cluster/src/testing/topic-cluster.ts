@@ -10,9 +10,7 @@ import { TestCluster } from './test-cluster.ts';
 const EAGER = {
   checkpointLogBytesMin: 4000,
   checkpointRestFactor: 0,
-  retentionIntervalUs: 500_000,
-  cleanupIntervalUs: 500_000,
-  partitionIdleUs: 500_000,
+  passes: { retentionIntervalUs: 500_000, cleanupIntervalUs: 500_000, partitionIdleUs: 500_000 },
 };
 const SHORT = {
   holdUs: 0,

@@ -14,7 +14,7 @@ export interface EngineCounters {
   readonly expiredDeadLetters: number;
   /** Messages that groups in pop mode have taken and not settled. */
   readonly handouts: number;
-  /** Partitions of deleted queues that `planHousekeeping` still has to remove. */
+  /** Partitions of deleted queues that are yet to be removed. */
   readonly partitionsToRemove: number;
   /** Retained append blocks. */
   readonly blocks: number;

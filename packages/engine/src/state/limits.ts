@@ -8,6 +8,22 @@ import { STORED_PIECE_BYTES_MAX } from './checkpoint-format.ts';
 /** Authentication, or tenants that its tokens name. */
 export type Protection = EffectOf<'servedWith'>['protection'];
 
+/** The pace of the passes over partitions. Times are microseconds of log time. */
+export interface PassLimits {
+  /** From the start of one retention pass to the next (`RETENTION_INTERVAL`). */
+  readonly retentionIntervalUs: number;
+  /** The same for the search for idle partitions, and for the sweep of pop mode. */
+  readonly cleanupIntervalUs: number;
+  readonly sweepIntervalUs: number;
+  /** How long a partition is empty and unused before it is removed (`PARTITION_CLEANUP_DAYS`). */
+  readonly partitionIdleUs: number;
+  /** Partitions visited in one step, and the usual time between two steps. */
+  readonly visitsMax: number;
+  readonly stepUs: number;
+  /** If false, only a busy step wakes the leader. For a clock that runs a cycle whenever it moves. */
+  readonly startsCycles: boolean;
+}
+
 /** Caps of one engine. All are inclusive and at least 1. */
 export interface EngineLimits {
   /**
@@ -83,6 +99,8 @@ export interface EngineLimits {
    * value counts.
    */
   readonly stateBytesMax: number;
+  /** Undefined in tests that run each step of the passes themselves. */
+  readonly passes: PassLimits | undefined;
   /** The number of the first queue, group, partition and dead letter; 1 if absent. Tests raise it on all members alike. */
   readonly numberMin?: number;
   /** Payload bytes that routes scan in one step; `SCAN_BYTES` if absent. */
@@ -103,6 +121,17 @@ export interface EngineLimits {
 
 /** Default for the block headers that one walk over a partition's appends may read. */
 export const HEADERS_READ_MAX_DEFAULT = 256;
+
+/** The default pace. */
+export const PASS_LIMITS_DEFAULT: PassLimits = {
+  retentionIntervalUs: 5_000_000,
+  cleanupIntervalUs: 600_000_000,
+  sweepIntervalUs: 250_000,
+  partitionIdleUs: 30 * 86_400_000_000,
+  visitsMax: 4096,
+  stepUs: 100_000,
+  startsCycles: true,
+};
 
 /** The default limits. */
 export const ENGINE_LIMITS_DEFAULT: EngineLimits = {
@@ -126,6 +155,7 @@ export const ENGINE_LIMITS_DEFAULT: EngineLimits = {
   groupsMax: 1000,
   queuesMax: 1_000_000,
   stateBytesMax: 512 * 1024 * 1024,
+  passes: PASS_LIMITS_DEFAULT,
 };
 
 /**

@@ -168,6 +168,9 @@ export class PlanContext {
   writesBegun = 0;
   /** See `Engine.isPopLoading`. */
   isPopLoading = false;
+  /** The times of the last cycle with a command, and of the last in which retention had work. */
+  commandUs = 0;
+  retentionUs = 0;
   /** The cached queues of discovery pops. */
   readonly discoveries = new Discoveries();
   /**

@@ -36,6 +36,8 @@ import type { QueueFilter, QueueList } from '../inspect/listings/queue-view.ts';
 import type { EntryParts } from '../state/entry-payloads.ts';
 import { Routes } from '../state/routing/routes.ts';
 import { keyedPayloads } from './keyed-payloads.ts';
+import { withManualPasses } from './manual-passes.ts';
+import type { ManualEngine } from './manual-passes.ts';
 import { ENGINE_LIMITS_DEFAULT } from '../state/limits.ts';
 import type { EngineLimits } from '../state/limits.ts';
 import { ackCommand, popCommand, pushCommand } from './commands.ts';
@@ -171,7 +173,7 @@ const STATUS_NAMES = {
 export class EngineDriver {
   readonly payloads = new MemoryPayloads();
   readonly limits: EngineLimits;
-  readonly engine: Engine;
+  readonly engine: ManualEngine;
   readonly replica: Engine;
   readonly hashKey = Uint32Array.of(11, 22, 33, 44);
   /** Every entry so far. */
@@ -192,7 +194,7 @@ export class EngineDriver {
     clusterVersion = CLUSTER_VERSION_MAX,
     nextCronMs?: NextCronMs,
   ) {
-    this.limits = { ...ENGINE_LIMITS_DEFAULT, ...limits };
+    this.limits = { ...ENGINE_LIMITS_DEFAULT, passes: undefined, ...limits };
     // An old cluster also has high log indexes.
     this.#index = (limits.numberMin ?? 1) - 1;
     const { entries } = this;
@@ -200,7 +202,7 @@ export class EngineDriver {
       this.payloads,
       (index) => entries[index - (entries[0]?.index ?? 0)]?.head,
     );
-    this.engine = new Engine({ payloads, limits: this.limits, nextCronMs });
+    this.engine = withManualPasses(new Engine({ payloads, limits: this.limits, nextCronMs }));
     // The replica has another hash seed, no block cache, and spills nearly every id. This checks
     // that nothing depends on table order, caches or spilling.
     const replica = {

@@ -19,7 +19,7 @@ import type {
   Transport,
   TransportEvent,
 } from '@queen-ts/cluster';
-import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { ENGINE_LIMITS_DEFAULT, PASS_LIMITS_DEFAULT } from '@queen-ts/engine';
 import { appendBlocksOf } from '@queen-ts/protocol';
 import {
   ENTRY_CACHE_BYTES,
@@ -298,13 +298,16 @@ export function memberOptions(
       queuesMax: config.queuesMax,
       partitionsMax: config.partitionsMax ?? Infinity,
       stateBytesMax: config.stateBytesMax,
+      passes: {
+        ...PASS_LIMITS_DEFAULT,
+        retentionIntervalUs: config.retentionIntervalMs * 1000,
+        partitionIdleUs: config.partitionCleanupDays * DAY_US,
+      },
     },
     limits: {
       ...BROKER_LIMITS_DEFAULT,
       queuedBytesMax: fitted(config, BROKER_LIMITS_DEFAULT.queuedBytesMax),
       checkpointLogBytesMin: config.checkpointEveryBytes,
-      retentionIntervalUs: config.retentionIntervalMs * 1000,
-      partitionIdleUs: config.partitionCleanupDays * DAY_US,
     },
     logLimits: {
       ...LOG_LIMITS_DEFAULT,

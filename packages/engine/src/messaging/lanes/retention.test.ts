@@ -9,6 +9,7 @@ import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 import { laneRecords } from '../../testing/lanes.ts';
+import { withManualPasses } from '../../testing/manual-passes.ts';
 import { liveHead, liveRanges } from '../../testing/live-ranges.ts';
 
 const TENANT = '00000000-0000-0000-0000-0000000000aa';
@@ -133,7 +134,7 @@ describe('retention', () => {
     const driver = start({ maxWaitTimeSeconds: 10 });
     driver.checksRows = false;
     for (let i = 0; i < 2000; i += 1) push(driver, i);
-    const cold = restoredFrom(driver);
+    const cold = withManualPasses(restoredFrom(driver));
     cold.openCycle({ index: 9999, nowUs: driver.nowUs + 9_500_500, payloadSizeHint: 0 });
     while (!cold.planRetention(10));
     expect(values(cold)).toHaveLength(500);

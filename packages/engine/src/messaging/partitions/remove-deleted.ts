@@ -1,6 +1,7 @@
 // Removes the partitions of deleted queues in bounded steps.
 
 import { EFFECT } from '@queen-ts/protocol';
+import type { BackgroundWork } from '../../state/background/work.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
@@ -18,6 +19,16 @@ const TURN_PARTITIONS = 64;
  * effects.
  */
 const DEAD_LETTERS_AT_ONCE_MAX = 65_536;
+
+/** One step in each cycle, while a deleted queue has partitions. */
+export const QUEUE_REMOVAL: BackgroundWork = {
+  job: 'queue removal',
+  nextUs: ({ deletedTurns }) => (deletedTurns.size > 0 ? 0 : Infinity),
+  planItem(context) {
+    const budget = context.limits.stepRowsMax;
+    return planHousekeeping(context, budget) === budget ? 'paused' : 'idle';
+  },
+};
 
 /**
  * Removes up to `budget` partitions, and fewer when they have many groups, hand-outs or dead letters.

@@ -29,7 +29,8 @@ export function needsSweep({ state, capped }: PlanContext): boolean {
 /** Plans one sweep. Returns whether nothing is left for a further one now. */
 export function planSweep(context: PlanContext): boolean {
   const { state, capped } = context;
-  context.letters.restart();
+  // Other background work may have used a part of the step.
+  context.letters.restart(Math.max(1, context.letters.bytesMax - context.stepBytes));
   let isComplete = endSpent(context);
   isComplete = context.letters.hasRoom && sweepExpiries(context) && isComplete;
   const costEnd = state.openBlocks.costBytes + COST_BYTES_MAX;

@@ -184,9 +184,9 @@ describe('the caps of pop mode', () => {
     setMode(driver, { group: 'other' });
     expect(take(driver, 1, { group: 'other' }).reason).toBe('node_cap');
     settle(driver, messages);
-    expect(driver.engine.needsSweep).toBe(true);
+    expect(driver.cycle(() => driver.engine.needsSweep())).toBe(true);
     driver.cycle(() => driver.engine.planSweep());
-    expect(driver.engine.needsSweep).toBe(false);
+    expect(driver.cycle(() => driver.engine.needsSweep())).toBe(false);
     expect(offsets(take(driver, 1, { group: 'other' }))).toEqual([0]);
   });
 

@@ -59,10 +59,14 @@ export class Scheduler {
     }));
   }
 
-  /** When {@link run} has work next, in microseconds of log time; Infinity when it has none. */
+  /** When {@link run} needs a cycle next, in microseconds of log time; Infinity when it has no work. */
   nextUs(state: State): number {
     let nextUs = Infinity;
-    for (const kind of this.#kinds) nextUs = Math.min(nextUs, dueUsOf(kind, state));
+    for (const kind of this.#kinds) {
+      // Work that a full cycle has left over has waited already.
+      const slackUs = kind.tasks.size > 0 ? 0 : (kind.work.slackUs?.() ?? 0);
+      nextUs = Math.min(nextUs, dueUsOf(kind, state) + slackUs);
+    }
     return nextUs;
   }
 

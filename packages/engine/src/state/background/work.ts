@@ -13,7 +13,7 @@ export type Progress =
   | 'planned'
   /** The same, but the next item must wait for another cycle. */
   | 'paused'
-  /** Nothing is due for this tenant. */
+  /** Nothing more is due for this tenant. */
   | 'idle'
   /** Something is due, but cannot be done now. The tenant's work of this kind is tried again after a growing pause. */
   | 'blocked';
@@ -33,6 +33,8 @@ export interface BackgroundWork {
   readonly job: string;
   /** The earliest deadline in microseconds of log time, or Infinity. Called very often: keep it O(1). */
   readonly nextUs: (state: State) => number;
+  /** How long due work waits to share a cycle before it starts one; 0 if absent. */
+  readonly slackUs?: () => number;
   /** How many of its cheapest items fill a cycle; `stepRowsMax` if absent. */
   readonly itemsMax?: number | undefined;
   /**

@@ -3,6 +3,7 @@
 
 import { LOG_LIMITS_DEFAULT, Member } from '@queen-ts/cluster';
 import type { BrokerLimits, MemberOptions } from '@queen-ts/cluster';
+import type { PassLimits } from '@queen-ts/engine';
 import { MemoryCheckpointStore, MemoryHardStateStore } from '@queen-ts/raft/memory-stores';
 import type { Logger } from 'pino';
 import { createApp } from '../../app.ts';
@@ -22,17 +23,19 @@ import type { TimedNode } from './virtual-time.ts';
 /** The period of timers that only replication needs. Each of them would be a step of `advance`. */
 export const RARELY_MS = 86_400_000;
 
-/** A real node batches wake-ups and upkeep to save work. Here everything happens when it is due. */
+/** A real node batches wake-ups and passes to save work. Here everything happens when it is due. */
 const EXACT_LIMITS: Partial<BrokerLimits> = {
   watchUs: 0,
   deadlineResolutionUs: 0,
   popReplyMarginUs: 0,
+};
+const EXACT_PASSES: Partial<PassLimits> = {
   retentionIntervalUs: 1000,
   cleanupIntervalUs: 1000,
   sweepIntervalUs: 1000,
-  sweepStepUs: 1000,
-  upkeepStepUs: 1000,
-  upkeepVisitsMax: 2 ** 30,
+  stepUs: 1000,
+  visitsMax: 2 ** 30,
+  startsCycles: false,
 };
 
 /** Nothing starts from the checkpoints. They let the log and the message store free their memory. */
@@ -95,6 +98,7 @@ export class MemoryHost {
   async open(config: Config, overrides: Partial<MemberOptions> = {}): Promise<Member> {
     await refuseOldHold(config.clusterVersionMax);
     const options = memberOptions(config, this.#runtime);
+    const { engineLimits } = options;
     const store = new SteppedLog();
     const hardState = new MemoryHardStateStore(1);
     const { incarnation } = hardState;
@@ -105,6 +109,7 @@ export class MemoryHost {
       clusterVersionMax: config.clusterVersionMax,
       checkpoints: new MemoryCheckpointStore((index) => store.term(index)),
       openLog: () => store.open({ incarnation, onFailure: this.#runtime.onFailure }),
+      engineLimits: { ...engineLimits, passes: { ...engineLimits.passes!, ...EXACT_PASSES } },
       limits: { ...options.limits, ...EXACT_LIMITS, ...CHECKPOINT_LIMITS },
       logLimits: { ...LOG_LIMITS_DEFAULT, trailBytesMin: 0, startMoveUs: 0 },
       heartbeatMs: RARELY_MS,
@@ -170,7 +175,7 @@ function timedNode(members: readonly Member[]): TimedNode {
       // its timers outside an entry is safe only because all members are idle, and nothing replays this log.
       for (const member of members) while (member.local.replica.engine.advanceTo(untilUs));
       // Releasing no lease changes nothing. Its planning cycle wakes long polls, and runs the retention
-      // and cleanup that a real node starts from its heartbeat.
+      // and cleanup that a real node starts from a timer.
       local.release([0, 0, 0, 0]);
     },
   };

@@ -1,15 +1,15 @@
 // Retention and cleanup as the broker runs them: by themselves, in steps, and by the leader only.
 
+import type { PassLimits } from '@queen-ts/engine';
 import { describe, expect, it } from 'vitest';
-import type { BrokerLimits } from '../limits.ts';
 import { DiskGate } from '../node/disk-gate.ts';
 import { expectKind, TestNode } from '../testing/test-node.ts';
 
 const SECOND_US = 1_000_000;
 
 /** A node with a queue whose messages are kept for ten seconds. */
-async function nodeWithRule(limits: Partial<BrokerLimits> = {}): Promise<TestNode> {
-  const node = await TestNode.start({ limits });
+async function nodeWithRule(passes: Partial<PassLimits> = {}): Promise<TestNode> {
+  const node = await TestNode.start({ passes });
   await node.finish(
     node.submit({
       kind: 'configure',
@@ -43,7 +43,7 @@ async function popCount(node: TestNode): Promise<number> {
   return expectKind(await node.finish(pop), 'pop').messageCount;
 }
 
-describe('upkeep', () => {
+describe('passes', () => {
   it('removes old messages every few seconds without being asked', async () => {
     const node = await nodeWithRule();
     await pushTo(node, 3);
@@ -54,7 +54,7 @@ describe('upkeep', () => {
   });
 
   it('works through many partitions in steps of bounded size', async () => {
-    const node = await nodeWithRule({ upkeepVisitsMax: 10, upkeepStepUs: SECOND_US });
+    const node = await nodeWithRule({ visitsMax: 10, stepUs: SECOND_US });
     await pushTo(node, 35);
     await node.time.pass(10 * SECOND_US);
     const before = node.log.appends.length;

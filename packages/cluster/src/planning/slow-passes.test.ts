@@ -1,23 +1,26 @@
-// Steps of upkeep that take time.
+// Steps of retention that take time.
 
-import { Engine } from '@queen-ts/engine';
+import { PartitionSweep } from '@queen-ts/engine/testing';
 import { expect, test, vi } from 'vitest';
 import { TestCluster } from '../testing/test-cluster.ts';
 import { TestNode } from '../testing/test-node.ts';
 
+/** Replaces the steps of retention, which is the only pass that revisits queues. */
+const mockRetention = (step) =>
+  vi
+    .spyOn(PartitionSweep.prototype, 'run')
+    .mockImplementation((state, visits, pass) => !pass.revisitUs || step(state, visits));
+
 test('other events run between busy steps that write no entry', async () => {
-  const { time } = await TestCluster.start({ retentionIntervalUs: 500_000 });
+  const { time } = await TestCluster.start({ passes: { retentionIntervalUs: 500_000 } });
   let steps = 0;
   let isLoaded = false;
   const monotonicUs = time.monotonicUs.bind(time);
   vi.spyOn(time, 'monotonicUs').mockImplementation(() => monotonicUs() + steps * 11_000);
-  using _ = vi.spyOn(Engine.prototype, 'planTopicCleanup').mockImplementation(function (
-    this: Engine,
-    pass,
-  ) {
-    if (pass === 'keys' || isLoaded || steps === 20) return true;
+  using _ = mockRetention((state) => {
+    if (isLoaded || steps === 20) return true;
     steps += 1;
-    this.state.openBlocks.charge(256 * 1024);
+    state.openBlocks.charge(256 * 1024);
     time.defer(() => (isLoaded = true));
     return false;
   });
@@ -25,14 +28,14 @@ test('other events run between busy steps that write no entry', async () => {
   expect(steps).toBe(1);
 });
 
-test('a slow retention step is split over the cycles of requests, and keeps its rate', async () => {
-  const node = await TestNode.start({ limits: { retentionIntervalUs: 100_000 } });
+test('a retention step is split over the cycles of requests, and keeps its rate', async () => {
+  const node = await TestNode.start({ passes: { retentionIntervalUs: 100_000 } });
   const { time } = node;
   const steps: number[] = [];
   let workUs = 0;
   const monotonicUs = time.monotonicUs.bind(time);
   vi.spyOn(time, 'monotonicUs').mockImplementation(() => monotonicUs() + workUs);
-  using _ = vi.spyOn(Engine.prototype, 'planRetention').mockImplementation((visits) => {
+  using _ = mockRetention((_state, visits) => {
     steps.push(visits);
     workUs += 4 * visits;
     return false;
