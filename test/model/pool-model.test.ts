@@ -2,7 +2,14 @@
 // again only when the engine signals its queue. The model keeps the open deliveries, and a token bucket for each key.
 
 import { caseCount } from '@queen-ts/base/testing';
-import { EngineDriver, dump, restoredFrom, setMode, settle } from '@queen-ts/engine/testing';
+import {
+  EngineDriver,
+  dump,
+  restoredFrom,
+  setMode,
+  settle,
+  withManualPasses,
+} from '@queen-ts/engine/testing';
 import { expect, test } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
 import { testSeed } from '../support/seeds.ts';
@@ -100,7 +107,7 @@ class PoolRun {
     const { driver } = this;
     expect(dump(driver.replica)).toEqual(dump(driver.engine));
     const next = this.dice.chance(0.5) ? driver.replica : restoredFrom(driver);
-    [driver.engine, driver.replica] = [next, driver.engine];
+    [driver.engine, driver.replica] = [withManualPasses(next), driver.engine];
     for (const worker of this.workers) worker.isParked = false;
   }
 

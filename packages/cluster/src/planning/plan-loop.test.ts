@@ -30,7 +30,7 @@ vi.mock('../../../engine/src/features.ts', async (original) => {
 /** An idle leader whose feature is due in `delayUs`. */
 async function leaderWithAlarm(delayUs, isBlocked = false) {
   Object.assign(alarm, { atUs: Infinity, isBlocked, calls: [] });
-  const node = await TestNode.start();
+  const node = await TestNode.start({ passes: { startsCycles: false } });
   await node.time.pass(1_000_000);
   alarm.atUs = node.time.wallUs() + delayUs;
   await node.finish(node.push([{ queue: 'q' }]));

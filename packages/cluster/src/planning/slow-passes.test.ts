@@ -41,7 +41,8 @@ test('a retention step is split over the cycles of requests, and keeps its rate'
     return false;
   });
   await time.pass(500_000);
-  expect(new Set(steps)).toEqual(new Set([4096]));
+  // Log time slews, so a step can be some microseconds early.
+  expect(new Set(steps.map((it) => Math.round(it / 16) * 16))).toEqual(new Set([4096]));
   const pushFor = async (us: number): Promise<void> => {
     for (const endUs = time.monotonicUs() + us; time.monotonicUs() < endUs; await time.pass(3000))
       await node.finish(node.push([{ queue: 'orders' }]));
