@@ -234,7 +234,10 @@ function checkStuck(view: EngineView, group: GroupState, counted: readonly Aged[
 
 function checkCursors(view: EngineView, group: GroupState, all: readonly Aged[]): void {
   const { cursors } = view.state;
-  const [listed] = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
+  // While a filtered group is being deleted, a pop can create a plain one of its name.
+  const listed = completed(readGroups(view, { queue: group.queue.name, group: group.name })).find(
+    ({ where }) => (where !== undefined) === group.queue.isHidden,
+  );
   const own = all.filter(({ row }) => cursors.find(row, group.number) !== 0);
   if (!isReading(group) && listed === undefined) return;
   const counted = sumOf(all);
