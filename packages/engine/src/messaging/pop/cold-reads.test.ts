@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Outcome, PopOutcome } from '@queen-ts/protocol';
-import type { Engine } from '../../engine.ts';
 import type { EngineLimits } from '../../state/limits.ts';
 import { popCommand } from '../../testing/commands.ts';
 import { EngineDriver } from '../../testing/driver.ts';
+import { withManualPasses } from '../../testing/manual-passes.ts';
 
 /** Plans pops on the replica, which has no place of a block in memory but the newest ones. */
 class ColdLeader {
@@ -17,8 +17,8 @@ class ColdLeader {
     this.driver.checksRows = false;
   }
 
-  get engine(): Engine {
-    return this.driver.replica;
+  get engine() {
+    return withManualPasses(this.driver.replica);
   }
 
   /** Pops everything, committed on delivery. Reports the headers read. */
