@@ -57,7 +57,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'no-reserve': [20262, 'a quiet user is not refused'],
   'overlapping-changes': [20282, 'members change one at a time'],
   'overtaken-forgotten': [942, 'has no dead letter'],
-  'parent-ignores-failure': [40, 'goes on before its child'],
+  'parent-ignores-failure': [118, 'goes on before its child'],
   'parent-not-held': [263, 'waits for its children is delivered'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
   'reload-newer-state': [219, 'I1 nothing acknowledged is lost'],

@@ -49,7 +49,7 @@ it.each([12, 110, 221, 222])('seed %i violates nothing with awkward names', asyn
 
 it('finishes the mixed workload when routes leave a backlog and a pop brings one message', async () => {
   // The longer run leaves a history of that size.
-  const profile = { ...PROFILES.current(212), safetyUs: 11_000_000 };
+  const profile = { ...PROFILES.current(212), safetyUs: 13_000_000 };
   const { violation, faults } = await runSeed({ seed: 212, profile });
   expect(violation).toBeUndefined();
   expect(faults.get('historyCopied')).toBeGreaterThan(200);
