@@ -228,7 +228,5 @@ test.for(JOBS)('an exception in %s delays only that work', async (job) => {
     };
   };
   const trials = { count: TRIALS + 1, seed: 0, prepare };
-  expect(
-    await runTrials(scene, ([outer, inner]) => outer === job || inner === job, trials),
-  ).toBeGreaterThan(0);
+  expect(await runTrials(scene, (scopes) => scopes.includes(job), trials)).toBeGreaterThan(0);
 });

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { Jobs } from './features/jobs/records/state.ts';
 import { delayedKey } from './features/timers/key.ts';
 import { Timers } from './features/timers/state.ts';
+import { PASS_LIMITS_DEFAULT } from './state/limits.ts';
 import { dump, EngineDriver, jobsCommand, pushCommand, restoredFrom, setMode } from './testing.ts';
 import { ackCommand } from './testing/commands.ts';
 import { putJobRow } from './testing/jobs.ts';
@@ -182,6 +183,20 @@ describe.each([
     while (!step());
     expect(stored(NOISY)).toBe(0);
   });
+});
+
+test('retention and the removal of a queue take turns with a burst of timers', () => {
+  const scene = start({ passes: PASS_LIMITS_DEFAULT });
+  const [old, gone] = ['old', 'gone'].map((queue) => ({ tenant: OTHER, queue }));
+  scene.configure(old, { options: { maxWaitTimeSeconds: 1 } });
+  for (const who of [old, gone]) scene.push(who, [{}]);
+  scene.plan(gone, { kind: 'deleteQueue', queue: gone.queue });
+  scene.setTimers(NOISY, 3000);
+  scene.driver.wait(60);
+  scene.step();
+  expect([scene.stored(old), scene.engine.state.deletedQueues]).toEqual([0, []]);
+  expect(scene.stored(NOISY)).toBeGreaterThan(0);
+  expect(scene.stored(NOISY)).toBeLessThan(3000);
 });
 
 test("another tenant's route does not wait for each of many routes", () => {
