@@ -37,6 +37,8 @@ class Run {
   readonly #isPopMode: boolean;
   /** Whether parents name each other's children. */
   readonly #shares: boolean;
+  /** Whether submits name children. */
+  readonly #finds: boolean;
   readonly #jobs = [];
   /** By partition, the jobs whose messages are not settled. */
   readonly #lines = Object.fromEntries(PARTITIONS.map((it) => [it, []]));
@@ -52,6 +54,7 @@ class Run {
     this.#driver.configure('q', { retryLimit: 1000, leaseTime: 10_000 });
     this.#isPopMode = this.#dice.chance(0.5);
     this.#shares = seed % 3 === 0;
+    this.#finds = seed % 5 === 4;
     const options = { backoffMs: [0], maxDeliveries: 0, invisibleMs: 300_000 };
     if (this.#isPopMode) setMode(this.#driver, { options });
   }
@@ -60,6 +63,7 @@ class Run {
     const weights = {
       submit: 3,
       followUp: 1,
+      ...(this.#finds && { find: 0.5 }),
       work: 14,
       cancel: 0.7,
       retry: 3,
@@ -107,6 +111,14 @@ class Run {
     const last = this.#jobs.findLast((it) => it.key && isOpen(it));
     if (last?.isHeld) last.payload = job.id;
     else this.#add(Object.assign(job, { blockers: last ? [last] : [] }));
+  }
+
+  /** A submit names an open child, which then outlasts its parents. */
+  find(): void {
+    const children = this.#jobs.filter((it) => it.parent && isOpen(it));
+    if (children.length === 0) return;
+    const job = Object.assign(this.#dice.pick(children), { isFound: true });
+    this.#plan(jobsCommand([this.#itemOf({ ...job, needs: [] })], this.#driver.mintId()));
   }
 
   /** Pops one message of a partition, and settles it. */
@@ -223,7 +235,8 @@ class Run {
   #cancel(job): void {
     if (isOpen(job)) this.#end(job, 'cancelled');
     const isShared = (child) =>
-      isOpen(child) && this.#jobs.some((it) => it.waits && it.blockers.includes(child));
+      child.isFound ||
+      (isOpen(child) && this.#jobs.some((it) => it.waits && it.blockers.includes(child)));
     for (const it of this.#jobs) if (it.parent === job && !isShared(it)) this.#cancel(it);
     for (const it of job.step > 0 ? job.needs : [])
       if (isOpen(it) && it.parent.state === 'cancelled' && !isShared(it)) this.#cancel(it);

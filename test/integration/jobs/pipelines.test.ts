@@ -428,3 +428,23 @@ it('gives no step of a follow-up the result of the job before it', async () => {
   for (const query of ['', '?step=0'])
     expect((await s.get(`/jobs/p/results${query}`)).results).toEqual([]);
 });
+
+it.each([
+  ['its key', { key: 'k' }, 'a'],
+  ['its id', { id: 'a' }, 'a'],
+  ['a follow-up', { key: 'k', followUp: true, payload: 'newer', priority: 2 }, 'newer'],
+])('a child that a submit has found by %s outlasts its pipeline', async (_, fields, data) => {
+  const s = await scene('ordered');
+  await s.submit('p');
+  await s.step(await s.next(), [child('a', { key: 'k', delayMs: 1000 }), child('b')]);
+  const { jobs } = await s.submit({ queue: 'c', group: undefined, partition: 'a', ...fields });
+  expect(jobs).toEqual([{ id: 'a', created: false }]);
+  await s.post('/jobs/p/cancel');
+  await s.clock.advance(2000);
+  expect(await s.states('p a b')).toBe('cancelled waiting cancelled');
+  const message = await s.next('batch=1', 'c');
+  expect(message.data).toBe(data);
+  expect((await s.step(message, [child('own')])).status).toBe(201);
+  await s.post('/jobs/a/cancel');
+  await s.until('a own', 'cancelled cancelled');
+});

@@ -43,7 +43,6 @@ import {
 } from './cancellation/provisional-cursors.ts';
 import {
   JOB_FLAG,
-  PRIORITY_SHIFT,
   concernsGroup,
   hasFlag,
   isJobFor,
@@ -51,6 +50,7 @@ import {
   isPending,
   isWithheld,
   leaseMark,
+  priorityOfJob,
 } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { wasSecretJob } from './redelivered.ts';
@@ -397,7 +397,7 @@ export class JobTracker implements JobEvents {
 
   priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined {
     const job = this.#jobOfLetter(letter, queue, partition);
-    return job && job.flags >>> PRIORITY_SHIFT;
+    return job && priorityOfJob(job);
   }
 
   #jobOfLetter(letter: ReplayedLetter, queue: QueueState, partition: string): Job | undefined {

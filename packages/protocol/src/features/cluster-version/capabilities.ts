@@ -106,6 +106,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   overtakenMessages: 8,
   envelopes: 8,
   originalTimes: 8,
+  foundJobs: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

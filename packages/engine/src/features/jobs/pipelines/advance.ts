@@ -147,6 +147,7 @@ function abortNextChild(context: PlanContext, key: Uint8Array): boolean {
 }
 
 function abort(context: PlanContext, job: Job): void {
+  if (hasFlag(job, JOB_FLAG.FOUND)) return;
   const child = new CatchUp(context).of(job);
   if (!isOpenState(child.state)) {
     if (child.step > 0) cancelDescendantsLater(context, child);
@@ -170,8 +171,8 @@ function orphanOf(state: State, job: Job | undefined): Job | undefined {
   for (const [, serial] of job ? awaitedBy(state, job).toSorted((a, b) => b[1] - a[1]) : []) {
     chargeWork(state, WORK.ROW);
     const child = isOpenState(jobs.stateOf(serial)) ? jobs.get(serial)! : undefined;
-    if (child?.parent && isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child))
-      return child;
+    if (!child?.parent || hasFlag(child, JOB_FLAG.FOUND)) continue;
+    if (isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child)) return child;
   }
   return undefined;
 }

@@ -18,7 +18,7 @@ import { awaitedBy, hasFailed, link, storeList, unlink } from '../dependencies/l
 import type { Dependency } from '../dependencies/links.ts';
 import { retainedRow } from '../places.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isOpenState, isSuspended } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isOpenState, isSuspended, priorityOfJob } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { fitProgress } from '../records/room.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
@@ -47,7 +47,7 @@ export function planStep(
   const place = job.places.find((it) => it.queue === group?.queue.number && retainedRow(state, it));
   if (place === undefined) return repeatedStep(context, sent, job) ?? notHeld(job);
   if (lacksKeyFor(state, job)) return LEADER_LACKS_KEY;
-  const priority = job.flags >>> PRIORITY_SHIFT;
+  const priority = priorityOfJob(job);
   const items = sent.items.map((it) => ({ ...it, priority: it.priority ?? priority }));
   let command = { ...sent, items };
   const rank = rankOf(state.feature(Jobs), job);

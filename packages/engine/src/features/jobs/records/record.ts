@@ -40,10 +40,13 @@ export const JOB_FLAG = {
   CHILD_FAILED: 8192,
   /** It was replayed after the failure of a child, and its failed children are yet to be retried. */
   RETRYING: 16_384,
+  /** It is a child that a submit outside any step has found, so it outlasts its parents. From cluster version 8. */
+  FOUND: 524_288,
 } as const;
 
-/** The flags from this bit on are the job's priority. */
-export const PRIORITY_SHIFT = 15;
+/** Four bits of the flags are the job's priority. */
+const PRIORITY_SHIFT = 15;
+const PRIORITY_MASK = 0xf << PRIORITY_SHIFT;
 
 /** The first byte of sealed data, with which no JSON starts. */
 export const SEALED = 1;
@@ -202,6 +205,14 @@ function isSealed(stored: Uint8Array | undefined): boolean {
 
 export function hasFlag(job: Job, flag: number): boolean {
   return (job.flags & flag) !== 0;
+}
+
+export function priorityOfJob({ flags }: Job): number {
+  return (flags & PRIORITY_MASK) >>> PRIORITY_SHIFT;
+}
+
+export function flagsWithPriority(flags: number, priority = 0): number {
+  return (flags & ~PRIORITY_MASK) | (priority << PRIORITY_SHIFT);
 }
 
 /** Whether its message is a job for this group. For other groups it is a plain message. */

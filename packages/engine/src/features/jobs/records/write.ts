@@ -288,3 +288,10 @@ export function giveUpResult(context: PlanContext, job: Job): void {
 export function clearFlag(context: PlanContext, job: Job, flag: number): void {
   if (hasFlag(job, flag)) storeJob(context, job, { ...job, flags: job.flags & ~flag });
 }
+
+/** Sets a flag of the current record, which keeps its version, times and deadline. */
+export function setFlag(context: PlanContext, job: Job, flag: number): void {
+  if (hasFlag(job, flag)) return;
+  const deadlineUs = context.state.feature(Jobs).deadlineOf(job);
+  storeJob(context, job, { ...job, flags: job.flags | flag }, deadlineUs);
+}

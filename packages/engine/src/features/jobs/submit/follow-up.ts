@@ -3,7 +3,7 @@
 import { isDefaultPartition, jobTransactionId, SEALING } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { JOB_FLAG, PRIORITY_SHIFT, hasFlag, isHeldJob } from '../records/record.ts';
+import { JOB_FLAG, flagsWithPriority, hasFlag, isHeldJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
@@ -60,8 +60,7 @@ export function followUp(
     job,
     envelopeOfJob({ ...item, partition: job.partition, payload }, producerSub),
   );
-  const priority = item.priority ?? 0;
-  const flags = (job.flags % 2 ** PRIORITY_SHIFT) | (priority << PRIORITY_SHIFT);
+  const flags = flagsWithPriority(job.flags, item.priority);
   if (flags === job.flags) return { merged: job };
   const deadlineUs = context.state.feature(Jobs).deadlineOf(job);
   return { merged: storeJob(context, job, { ...job, flags }, deadlineUs) };

@@ -2,7 +2,7 @@
 // jobs since its admission.
 
 import { assert, idPlus } from '@queen-ts/base';
-import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import { PUSH_STATUS, SEALING, versionOfCapability } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol';
 import { pushOfEnvelopes } from '../../../messaging/envelope/push.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
@@ -12,10 +12,10 @@ import { withDependencies } from '../dependencies/links.ts';
 import { numbersKey } from '../records/keys.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } from './message.ts';
-import { JOB_FLAG, PRIORITY_SHIFT, isOpenState, newJob } from '../records/record.ts';
+import { JOB_FLAG, flagsWithPriority, isOpenState, newJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { changedJob, keepLink, setSide, storeJob } from '../records/write.ts';
+import { changedJob, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
 import { CatchUp } from '../catch-up.ts';
 import { aliasKey, jobOfAlias, mergedKey } from './names.ts';
 import type { Submitter } from './names.ts';
@@ -95,6 +95,7 @@ export class Submission {
     if (known !== undefined) {
       this.found.push({ position, id: known.id });
       this.#substitutes.set(id, known.id);
+      if (known.parent !== 0) this.#keepForCaller(known.serial);
       if (repeated === undefined) this.#alias(item, known);
       const key = merged && mergedKey(scope, item);
       if (key) setSide(context, key, numbersKey(known.serial), state.nowUs + MERGED_ID_US);
@@ -109,7 +110,7 @@ export class Submission {
       this.#submitter.flagIn(item.queue) |
       (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0) |
       (after === undefined ? 0 : JOB_FLAG.TOLERANT) |
-      ((item.priority ?? 0) << PRIORITY_SHIFT);
+      flagsWithPriority(0, item.priority);
     if (flags + this.#submitter.hash > 0) job = { ...job, flags, submitter: this.#submitter.hash };
     if (this.#parent) job = { ...job, parent: this.#parent.serial, parentStep: this.#parent.step };
     if (after !== undefined) job = withDependencies(context, job, [after.id]);
@@ -152,6 +153,14 @@ export class Submission {
       const { code, message } = idRemembered(job.id);
       this.refused.push({ position, code, error: message });
     });
+  }
+
+  /** The caller counts on the child that it has found. A step does so only while its job waits, which its link shows. */
+  #keepForCaller(serial: number): void {
+    const context = this.#context;
+    if (this.#parent || context.state.clusterVersion < versionOfCapability('foundJobs')) return;
+    if (isOpenState(this.#jobs.stateOf(serial)))
+      setFlag(context, this.#jobs.get(serial)!, JOB_FLAG.FOUND);
   }
 
   #openJobOfKey(item: JobItem): Job | undefined {
