@@ -253,3 +253,18 @@ test('an operator sees who holds the budget, and a tenant sees only itself', asy
   const metrics = await node.fetch('/metrics/prometheus', { headers: bearer(tokenOf({})) });
   expect(await metrics.text()).toContain(`queen_state_used_ratio ${all.usedRatio}`);
 });
+
+test('at a full budget, jobs are retried and a dead letter is replayed @slow', async () => {
+  const node = await small();
+  await node.submit({ id: 'open', queue: 'other' }, 'a', { id: 'b', queue: 'large' });
+  await node.post('/push', { items: [{ queue: 'plain', payload: 1 }] });
+  for (const queue of ['q', 'large', 'plain'])
+    await node.ack((await node.pop('batch=1', queue))[0], { status: 'dlq' });
+  await fill(node, (_, length) => blocked('large', length));
+  // A small queue takes the last bytes of the budget.
+  await node.submit('c', 'd', 'e');
+  for (const id of ['a', 'b'])
+    expect(await node.post(`/jobs/${id}/retry`)).toMatchObject({ status: 200, retried: true });
+  const [{ id }] = (await node.get('/dlq?queue=plain')).messages;
+  expect((await node.post(`/dlq/${id}/replay`, {})).status).toBe(200);
+});

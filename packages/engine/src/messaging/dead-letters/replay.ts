@@ -22,6 +22,7 @@ import type {
 } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import { featureGrowth } from '../../state/state-budget.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { pushOfEnvelopes } from '../envelope/push.ts';
 import { planPush } from '../push/push.ts';
@@ -29,7 +30,7 @@ import { encryptionRequired } from '../push/sealing.ts';
 import { deadLetterRow } from './id.ts';
 import { reserveNewest } from './pass-reserved.ts';
 import { readDeadLetter } from './record.ts';
-import { RUN_BYTES } from './reservations.ts';
+import { RUN_BYTES, Reservations } from './reservations.ts';
 
 /** Plans a replay. */
 export function planReplayDeadLetter(
@@ -49,20 +50,22 @@ export function planReplayDeadLetter(
   const offset = state.deadLetters.offset.get(row);
   const groupNumber = state.deadLetters.group.get(row);
   const isReserved = command.onlyFailedGroup ?? queue === source.name;
+  const headers = withOriginalId(record.headers, record.transactionId);
+  const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
+  const jobPriority = context.jobs.priorityOf(letter, source, home);
+  const isJob = jobPriority !== undefined;
   const refusal =
     refuseLongNames(command, queue, partition) ??
-    (isReserved ? refuseReservation(context, source, queue) : undefined) ??
+    (isReserved ? refuseReservation(context, source, queue, isJob) : undefined) ??
     (isReserved ? refuseGuessedGroup(command, state.groups.get(groupNumber)!) : undefined);
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
-  const headers = withOriginalId(record.headers, record.transactionId);
-  const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
   const envelope = {
     partition,
     headers,
     payload: command.payload ?? record.payload,
-    priority: context.jobs.priorityOf(letter, source, home) ?? record.priority,
+    priority: jobPriority ?? record.priority,
     producerSub: null,
     isSealed: record.isEncrypted,
   };
@@ -136,13 +139,20 @@ function refuseReservation(
   context: PlanContext,
   source: QueueState,
   queue: string,
+  isJob: boolean,
 ): Refused | undefined {
   if (source.routing?.retiredFrom !== undefined) {
     const message =
       'the filtered group of this dead letter was deleted: create it again, or send onlyFailedGroup: false for every group';
     return { kind: 'refused', code: 'bad_request', message };
   }
-  if (queue === source.name) return context.quotas.refuseStateGrowth(context, { bytes: RUN_BYTES });
+  if (queue === source.name) {
+    const { table } = context.state.feature(Reservations);
+    const growth = featureGrowth('replays', RUN_BYTES, () => table.count * RUN_BYTES);
+    // A retry lets a job finish. A token could take that part of the reserve from its tenant's servers.
+    const isFinishing = isJob && context.scope.narrowing === undefined;
+    return context.quotas.refuseStateGrowth(context, { ...growth, isFinishing });
+  }
   const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';
   return { kind: 'refused', code: 'bad_request', message };
 }
