@@ -538,3 +538,11 @@ describe('copies of messages without a transaction id', () => {
       expect((await send('GET', `/messages/${partitionId}/${id}`)).json).toMatchObject({ id });
   });
 });
+
+it.each(['', 'x'])('a deletion with force=%s is one without force', async (force) => {
+  const { queen, send } = await setUp();
+  await queen.queue('copy').config({ from: 'orders' }).create();
+  const remove = (queue) => send('DELETE', `/resources/queues/${queue}?force=${force}`);
+  expect((await remove('orders')).json.code).toBe('has_readers');
+  expect((await remove('copy')).json.deleted).toBe(true);
+});

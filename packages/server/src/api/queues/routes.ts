@@ -14,7 +14,8 @@ import {
   readTimerUsage,
 } from '@queen-ts/engine';
 import type { PageFilter } from '@queen-ts/engine';
-import { BrokerError, renderDeleteQueue } from '@queen-ts/protocol';
+import { BrokerError, readBoolean, renderDeleteQueue } from '@queen-ts/protocol';
+import type { QueryReader } from '@queen-ts/protocol';
 import { members, rows, verbatim } from '../../http/response/paced-json.ts';
 import { feature, parameter, Reply, returns, route } from '../contract/index.ts';
 import type { Call, Result, Values } from '../contract/index.ts';
@@ -35,7 +36,13 @@ const OPTIONAL_PARTITIONS = {
 
 const DELETE = {
   role: 'admin',
-  query: { force: parameter.flag('Deletes it even if other queues read it.') },
+  query: {
+    force: {
+      ...parameter.flag('Deletes it even if other queues read it.'),
+      // Queen MQ's clients send it too, so no value is refused.
+      read: (query: QueryReader, name: string) => readBoolean(query.text(name) ?? '') === true,
+    },
+  },
   description: 'The name can be reused immediately.',
   responses: {
     200: returns(
