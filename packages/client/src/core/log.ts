@@ -29,7 +29,10 @@ export function createLog(logger: Logger | null, isStructured: boolean): Log {
     if (level === 'warn' && !isVerbose) return;
     try {
       if (isStructured) target[level](fields, `queen: ${message}`);
-      else target[level](`queen: ${escaped(message, CONTROLS)}`, escapedFields(fields));
+      else {
+        const rest = Object.keys(fields).length === 0 ? [] : [escapedFields(fields)];
+        target[level](`queen: ${escaped(message, CONTROLS)}`, ...rest);
+      }
     } catch {
       // A broken logger must not stop a worker or lose an ack.
     }
