@@ -1,9 +1,10 @@
 // Reads how full the state budget is, and who holds it.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import type { OutcomeFor } from '@queen-ts/protocol';
 import { PoolDefinitions } from '../../state/pools/definitions.ts';
 import type { PoolName } from '../../state/pools/definitions.ts';
-import { runningBytes } from '../../state/pools/memory.ts';
+import { PoolMemory, runningBytes } from '../../state/pools/memory.ts';
 import { RunningPools } from '../../state/pools/running.ts';
 import { measureRows, namesIn } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
@@ -55,8 +56,32 @@ export interface BudgetUsage {
   readonly tenants: readonly TenantUsage[];
 }
 
+/** What the keys of pools take on the leader beyond what they take on this node. */
+type Elsewhere = Pick<OutcomeFor<'readPoolMemory'>, 'bytes' | 'pools'>;
+
+const NOTHING: Elsewhere = { bytes: 0, pools: [] };
+
+function beyondOwn(state: State, { bytes, pools }: Elsewhere): Elsewhere {
+  const running = state.feature(RunningPools);
+  return {
+    bytes: Math.max(0, bytes - state.feature(PoolMemory).rowBytes),
+    pools: pools.map((it) => ({ ...it, bytes: Math.max(0, it.bytes - running.keyBytesOf(it)) })),
+  };
+}
+
+/** The part of a tenant, or of one of its pools. */
+function bytesIn({ pools }: Elsewhere, tenant: string, name?: string): number {
+  const own = pools.filter((it) => it.tenant === tenant && it.name === (name ?? it.name));
+  return own.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
 /** Reads the usage of all tenants, or of `only` one. */
-export function* readBudgetUsage(view: EngineView, max: number, only?: string): Read<BudgetUsage> {
+export function* readBudgetUsage(
+  view: EngineView,
+  max: number,
+  only?: string,
+  elsewhere = NOTHING,
+): Read<BudgetUsage> {
   const { state } = view;
   const largest = new TopList<TenantUsage>(
     LISTED_MAX,
@@ -67,15 +92,17 @@ export function* readBudgetUsage(view: EngineView, max: number, only?: string): 
     if (view.spend(NAME_UNITS)) yield;
     if (seen.has(tenant)) continue;
     seen.add(tenant);
-    const own = tenantBytes(state, tenant);
+    const own = tenantBytes(state, tenant) + bytesIn(elsewhere, tenant);
     // A tenant must not learn what the others hold.
-    const total = only === undefined ? budgetBytes(state) : own;
+    const total = only === undefined ? budgetBytes(state) + elsewhere.bytes : own;
     const maxBytes = Math.max(0, own + roomOf(tenant, { max, total, own }));
     if (own > 0 || tenant === only) largest.offer({ tenant, usedBytes: own, maxBytes });
   }
   const tenants = yield* largest.drain(view);
   const { usedBytes, maxBytes } =
-    only === undefined ? { usedBytes: budgetBytes(state), maxBytes: max } : tenants[0]!;
+    only === undefined
+      ? { usedBytes: budgetBytes(state) + elsewhere.bytes, maxBytes: max }
+      : tenants[0]!;
   // The default tenant has no share, and a share that others have used up counts as just full.
   const shares = tenants
     .filter(({ tenant }) => tenant !== DEFAULT_TENANT || tenant === only)
@@ -89,6 +116,7 @@ export function* readBudgetHolders(
   view: EngineView,
   max: number,
   only?: string,
+  ofLeader = NOTHING,
 ): Read<
   Omit<BudgetUsage, 'tenants'> & {
     readonly tenants: (TenantUsage & { readonly kinds: ReturnType<typeof kindsOf> })[];
@@ -97,8 +125,12 @@ export function* readBudgetHolders(
   }
 > {
   const { state } = view;
-  const usage = yield* readBudgetUsage(view, max, only);
-  const tenants = usage.tenants.map((it) => ({ ...it, kinds: kindsOf(state, it.tenant) }));
+  const elsewhere = beyondOwn(state, ofLeader);
+  const usage = yield* readBudgetUsage(view, max, only, elsewhere);
+  const tenants = usage.tenants.map((it) => ({
+    ...it,
+    kinds: kindsOf(state, it.tenant, elsewhere),
+  }));
   const largest = new TopList<HolderUsage>(
     LISTED_MAX,
     (a, b) =>
@@ -111,7 +143,7 @@ export function* readBudgetHolders(
     let namesLeft = VISITED_MAX;
     for (const name of holderNames(state, tenant, kind)) {
       // Bytes may move between holders during the read, so those seen so far say nothing about the rest.
-      const totalBytes = kindsOf(state, tenant)[kind];
+      const totalBytes = kindsOf(state, tenant, elsewhere)[kind];
       if (totalBytes < (largest.last?.bytes ?? 0)) break;
       truncated ||= namesLeft === 0;
       if (namesLeft-- === 0) break;
@@ -120,7 +152,7 @@ export function* readBudgetHolders(
         kind === 'kv'
           ? yield* namespaceBytes(view, tenant, name)
           : kind === 'pools'
-            ? yield* poolBytes(view, { tenant, name })
+            ? (yield* poolBytes(view, { tenant, name })) + bytesIn(elsewhere, tenant, name)
             : Math.min(queueBytes({ state, tenant }, name)[kind], totalBytes);
       largest.offer({ tenant, kind, name, bytes });
       if (view.spend(NAME_UNITS)) yield;
@@ -136,7 +168,7 @@ function* tenantsWithState(state: State): Generator<string> {
   yield* state.feature(PoolDefinitions).rowsByTenant.keys();
 }
 
-function kindsOf(state: State, tenant: string) {
+function kindsOf(state: State, tenant: string, elsewhere: Elsewhere) {
   const jobs = state.feature(Jobs);
   const named = {
     jobs: (jobs.bytesByTenant.get(tenant) ?? 0) + promisedBytesOf(jobs.lists.tenants.get(tenant)),
@@ -148,7 +180,7 @@ function kindsOf(state: State, tenant: string) {
     traces: state.feature(Traces).bytesByTenant.get(tenant) ?? 0,
   };
   const other = Object.values(named).reduce((left, it) => left - it, tenantBytes(state, tenant));
-  return { ...named, other };
+  return { ...named, pools: named.pools + bytesIn(elsewhere, tenant), other };
 }
 
 function holderNames(state: State, tenant: string, kind: HolderUsage['kind']): Iterable<string> {

@@ -17,6 +17,7 @@ import { walk } from '../pop/candidates.ts';
 import { planPausePoolKey, planSetPool, planSetPoolKey } from './plan.ts';
 import { applyPriority, reviewPriority } from './priorities.ts';
 import { planReadPoolKeys } from './queries.ts';
+import { planReadPoolMemory } from './read-memory.ts';
 
 /** The partitions or keys that one item of background work visits. */
 const STEP_ROWS = 1024;
@@ -29,6 +30,7 @@ export const POOLS: EngineFeature = {
     setPoolKey: planSetPoolKey,
     pausePoolKey: planPausePoolKey,
     readPoolKeys: planReadPoolKeys,
+    readPoolMemory: planReadPoolMemory,
   },
   effects: {
     poolRowSet: {

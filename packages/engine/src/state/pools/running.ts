@@ -85,6 +85,11 @@ export class RunningPools {
     return pool;
   }
 
+  /** The pools that this node has built. */
+  named(): Iterable<NamedPool> {
+    return this.#byName.values();
+  }
+
   /** What the keys and flows of a pool take on this node. */
   keyBytesOf(name: PoolName): number {
     return this.#byName.get(keyOf(name))?.keys.bytes ?? 0;

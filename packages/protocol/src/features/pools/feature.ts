@@ -6,6 +6,7 @@ import { DEFAULT_PARTITION } from '../../limits.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
+import { versionOfCapability } from '../cluster-version/capabilities.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Lengths are in UTF-16 code units. */
@@ -157,6 +158,20 @@ export interface ReadPoolKeysCommand {
   readonly from?: RecordOf<typeof READ_KEYS_OUTCOME>['next'];
 }
 
+const READ_MEMORY_OUTCOME = storedRecord('readPoolMemory', {
+  /** What the keys of all tenants' pools take. */
+  bytes: field.uint,
+  /** The pools whose keys take the most. */
+  pools: field.list(field.struct({ tenant: field.text, name: field.text, bytes: field.uint })),
+});
+
+/** Reads the memory of pools' keys, which only the leader keeps. */
+export interface ReadPoolMemoryCommand {
+  readonly kind: 'readPoolMemory';
+  /** Lists only the pools of this tenant. */
+  readonly only: string | undefined;
+}
+
 const TRAITS = {
   // An operator must be able to stop consumers whose pops fill the `pop` queue.
   priority: 'settle',
@@ -192,9 +207,20 @@ const READ_KEYS: FeatureCommandTraits<ReadPoolKeysCommand, RecordOf<typeof READ_
   nextStep: (command, { next }) => next && { ...command, from: next },
 };
 
+const READ_MEMORY: FeatureCommandTraits<
+  ReadPoolMemoryCommand,
+  RecordOf<typeof READ_MEMORY_OUTCOME>
+> = {
+  ...TRAITS,
+  kind: 'readPoolMemory',
+  outcome: READ_MEMORY_OUTCOME,
+  priority: 'store',
+  clusterVersion: versionOfCapability('poolMemory'),
+};
+
 /** The feature, as `features.ts` lists it. */
 export const POOLS = {
-  commands: [SET_POOL, SET_KEY, PAUSE_KEY, READ_KEYS],
+  commands: [SET_POOL, SET_KEY, PAUSE_KEY, READ_KEYS, READ_MEMORY],
   effects: [
     // A pool, an override or a pause. Without a value it removes the row, and with a pool all its other rows.
     storedRecord('poolRowSet', {

@@ -2,11 +2,13 @@
 
 import { ENGINE_LIMITS_DEFAULT, readBudgetHolders } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
+import type { OutcomeFor } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { principalOf } from '../../http/request/principal.ts';
 import { isConfined } from '../../security/auth/claims.ts';
 import { feature, returns, route } from '../contract/index.ts';
-import { readState } from '../control.ts';
+import type { Call } from '../contract/index.ts';
+import { readState, submitCommand } from '../control.ts';
 import { Count } from '../fields.ts';
 
 const KINDS = {
@@ -60,6 +62,25 @@ const StateBudgetAnswer = z
 
 const USAGE = { usedBytes: 6000, maxBytes: 12_000 };
 
+const LEADER_WAIT_MS = 2000;
+
+/** Undefined without pools, or if no leader tells it: the rest of the usage is still worth showing. */
+async function readPoolMemory(
+  { edge, exchange }: Pick<Call, 'edge' | 'exchange'>,
+  only: string | undefined,
+): Promise<OutcomeFor<'readPoolMemory'> | undefined> {
+  const hasPools = await readState(edge, function* (view) {
+    if (view.spend(1)) yield;
+    return view.state.hasPools;
+  });
+  if (!hasPools) return undefined;
+  const write = { exchange, timeoutMs: LEADER_WAIT_MS };
+  return submitCommand(edge, write, { kind: 'readPoolMemory', only }).catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code === 'internal') throw error;
+    return undefined;
+  });
+}
+
 export const STATE_BUDGET_API = feature(
   { section: 'Tenants', scope: 'tenant', schemas: { StateBudgetAnswer } },
   [
@@ -80,18 +101,19 @@ export const STATE_BUDGET_API = feature(
             holders: [{ tenant: 'acme', kind: 'jobs', name: 'reports', bytes: 5200 }],
             truncated: false,
           },
-          'The usage as this node has it.',
+          "The usage as this node has it, with the leader's keys of pools.",
         ),
       },
       errors: ['forbidden'],
-      handle({ edge, exchange }) {
+      async handle({ edge, exchange }) {
         const principal = principalOf(exchange);
         if (principal.grants?.includes('*') === false)
           throw new BrokerError('forbidden', 'the state budget needs a token for all queues');
         const max = edge.config.stateBytesMax ?? ENGINE_LIMITS_DEFAULT.stateBytesMax;
         const isOperator = !isConfined(principal) && principal.tenant === DEFAULT_TENANT;
         const only = isOperator ? undefined : principal.tenant;
-        return readState(edge, (view) => readBudgetHolders(view, max, only));
+        const ofLeader = await readPoolMemory({ edge, exchange }, only);
+        return readState(edge, (view) => readBudgetHolders(view, max, only, ofLeader));
       },
     }),
   ],

@@ -29,6 +29,7 @@ const CONSUMING = [
   'setPoolKey',
   'pausePoolKey',
   'readPoolKeys',
+  'readPoolMemory',
   'repair',
   'subscribe',
   'configure',
@@ -55,7 +56,7 @@ const CONSUMING = [
 
 /** What each role may have the broker do. Everything else, a new command included, needs `admin`. */
 const ALLOWED = {
-  'read-only': ['kvRead', 'readPoolKeys'],
+  'read-only': ['kvRead', 'readPoolKeys', 'readPoolMemory'],
   'write-only': PRODUCING,
   'read-write': [...PRODUCING, ...CONSUMING],
 };
