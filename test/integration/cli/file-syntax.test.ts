@@ -29,6 +29,7 @@ test.each([
   [yaml('payload: {"a": None}'), '.yaml', 'line 4: None is not JSON'],
   [yaml('payload: {"a": 1 // note\n  }'), '.yaml', 'line 4: a comment in YAML begins with #'],
   [yaml('payload:\n  a: true // note'), '.yaml', 'line 5: a comment in YAML begins with #'],
+  [`// note\n---\n${yaml('payload: 1')}`, '.yaml', 'line 1: a comment in YAML begins with #'],
   [`// note\n${yaml('')}`, '.yaml', 'line 1: a comment in YAML begins with #'],
   [yaml('cron: */5 * * * *'), '.yaml', 'line 4: YAML does not read */5 * * * * as text: put it'],
   [yaml('cron: @daily'), '.yaml', 'line 4: YAML does not read @daily as text: put it in quotes'],

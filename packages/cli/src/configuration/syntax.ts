@@ -68,8 +68,9 @@ export function checkSyntax({ document, fail }: Reading, text: string, isJson: b
         isInFlow &&
         (isJson || (isScalar(key) && key.type === 'QUOTE_DOUBLE' && NO_VALUE.test(written)));
       const problem =
-        (node.type === 'PLAIN' ? slipOf(written, role === 'key', isInFlow) : undefined) ??
-        (isInJson ? jsonProblemOf(node, written, role === 'key') : undefined);
+        (node.type === 'PLAIN'
+          ? slipOf(written, role === 'key' || role === null, isInFlow)
+          : undefined) ?? (isInJson ? jsonProblemOf(node, written, role === 'key') : undefined);
       if (problem !== undefined) throw fail(node, problem);
     },
     Pair(_, { key, value }, path) {
@@ -82,10 +83,10 @@ export function checkSyntax({ document, fail }: Reading, text: string, isJson: b
 }
 
 /** For a text without quotes. */
-function slipOf(written: string, isKey: boolean, isInFlow: boolean): string | undefined {
+function slipOf(written: string, beginsLine: boolean, isInFlow: boolean): string | undefined {
   if (/^-?\u00a0|:\u00a0|\u00a0$/.test(written)) return NO_BREAK_SPACE;
   if (/^[“„‘].*[”“’]$/s.test(written)) return CURLY_QUOTES;
-  if (isKey && /^\/[/*]/.test(written)) return COMMENT;
+  if (beginsLine && /^\/[/*]/.test(written)) return COMMENT;
   if (/^(true|false|null|-?[\d.]+)\s*\/[/*]\s/.test(written)) return COMMENT;
   return isInFlow && /(^|\s)\/(\/|\*\s)/.test(written) ? COMMENT : undefined;
 }
