@@ -248,8 +248,7 @@ class Run {
     const [job, dependents] = [this.#dice.pick(failed), this.#dice.chance(0.5)];
     const { retried } = this.#plan({ kind: 'retryJob', id: job.id, dependents });
     expect(retried).toBe(!isDoomed(job) && this.#reopen(job));
-    const descendants = failed.filter((it) => it !== job && isOpen(it));
-    if (retried && dependents) this.#reopenDependents(job, descendants);
+    if (retried && dependents) for (const it of failed.filter(isOpen)) this.#reopenDependents(it);
   }
 
   #reopen(job): boolean {
@@ -269,13 +268,10 @@ class Run {
     return true;
   }
 
-  /** Background work retries the `descendants`. Until then, their failure stops a job that needs them too. */
-  #reopenDependents(job, descendants): void {
+  #reopenDependents(job): void {
     for (const it of this.#jobs) {
-      if (it.needs.some((need) => descendants.includes(need))) continue;
       const isCause = it.needs.includes(job) && (it.isHeld || it.hasFailedChild);
-      if (isCause && !it.needs.some(hasFailed) && this.#reopen(it))
-        this.#reopenDependents(it, descendants);
+      if (isCause && !it.needs.some(hasFailed) && this.#reopen(it)) this.#reopenDependents(it);
     }
   }
 

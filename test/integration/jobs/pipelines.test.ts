@@ -448,3 +448,27 @@ it.each([
   await s.post('/jobs/a/cancel');
   await s.until('a own', 'cancelled cancelled');
 });
+
+it.each([
+  ['?dependents=true', 'waiting waiting waiting'],
+  ['', 'failed failed failed'],
+])('the retry%s of a parent leaves the dependents of its descendants %s', async (query, states) => {
+  const s = await scene('ordered');
+  await s.submit('p');
+  await s.step(await s.next(), [child('a')]);
+  await s.step(await s.next('batch=1', 'c'), [child('b')]);
+  await s.submit(
+    child('d', { dependsOn: ['p', 'a'] }),
+    child('e', { dependsOn: ['p', 'b'] }),
+    child('f', { dependsOn: ['b'] }),
+  );
+  await s.finish({ b: 'dlq' });
+  await s.until('p d e f', 'failed failed failed failed');
+  await s.post(`/jobs/p/retry${query}`);
+  await s.finish({ b: 1, a: 2 });
+  await s.ack(await s.next(), { result: 3 });
+  expect(await s.states('d e f')).toBe(states);
+  if (query === '') return;
+  await s.finish({ d: 4, e: 5, f: 6 });
+  expect((await s.get('/jobs/counts')).counts.completed).toBe(6);
+});

@@ -430,7 +430,7 @@ export class JobTracker implements JobEvents {
     updateJob(this.#context, job, {
       ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
-      flags: job.flags | listing | JOB_FLAG.REPLAYED | retrying,
+      flags: (job.flags & ~JOB_FLAG.REPAIRS) | listing | JOB_FLAG.REPLAYED | retrying,
       places: [place],
       letter: 0,
       error: undefined,

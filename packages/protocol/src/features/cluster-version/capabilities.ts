@@ -108,6 +108,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   originalTimes: 8,
   foundJobs: 8,
   poolMemory: 8,
+  deepRepairs: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

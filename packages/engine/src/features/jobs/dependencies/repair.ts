@@ -1,7 +1,7 @@
 // Opens failed jobs again: one on request, the failed children of a parent, and the jobs that failed with a dependency.
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { SEALING } from '@queen-ts/protocol';
+import { SEALING, versionOfCapability } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
 import { readDeadLetter } from '../../../messaging/dead-letters/record.ts';
@@ -13,12 +13,18 @@ import type { Row } from '../../../tables/page.ts';
 import { isKeyTaken } from '../catch-up.ts';
 import { jobToChange } from '../change.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFailedWithOther, isSuspended, keepsMessage } from '../records/record.ts';
+import {
+  JOB_FLAG,
+  hasFailedWithOther,
+  hasFlag,
+  isSuspended,
+  keepsMessage,
+} from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { setSide, updateJob } from '../records/write.ts';
+import { setFlag, setSide, updateJob } from '../records/write.ts';
 import { awaitedBy, firstFailed, hasFailed, link, unlink } from './links.ts';
 import { hasLostChild } from './lost-children.ts';
 
@@ -146,13 +152,20 @@ export function stepRetry(context: PlanContext, tenant: string, row: Row): void 
     return setSide(context, row.key, row.value, Math.max(earlier.deadlineUs, row.deadlineUs) + 1);
   if (child !== undefined && reopenFor(context, child, row) === 'later') return;
   setSide(context, row.key);
+  if (child && hasFlag(jobs.get(parent)!, JOB_FLAG.REPAIRS) && !hasFailed(jobs, serial))
+    repairLater(context, parent, child);
   if (!jobs.isPending(serial))
     setSide(context, sideKey(tenant, SIDE.ENDED, serial), row.value, state.nowUs);
 }
 
+/** The failed children of a parent open later, and until then they stop their dependents. So each gets its own repair. */
 function repairLater(context: PlanContext, root: number, { tenant, serial }: Job): void {
+  const { state } = context;
+  const job = state.feature(Jobs).get(serial)!;
+  if (isSuspended(job) && state.clusterVersion >= versionOfCapability('deepRepairs'))
+    setFlag(context, job, JOB_FLAG.REPAIRS);
   const key = sideKey(tenant, SIDE.REPAIR, root, serial);
-  setSide(context, key, numbersKey(0, 0), context.state.nowUs);
+  setSide(context, key, numbersKey(0, 0), state.nowUs);
 }
 
 /** Handles a `REPAIR` row: opens the next dependent of its job again, unless that also waits on another failure. */

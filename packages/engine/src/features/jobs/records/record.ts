@@ -42,6 +42,8 @@ export const JOB_FLAG = {
   RETRYING: 16_384,
   /** It is a child that a submit outside any step has found, so it outlasts its parents. From cluster version 8. */
   FOUND: 524_288,
+  /** Its last retry also opens the dependents of the children that it retries. From cluster version 8. */
+  REPAIRS: 1_048_576,
 } as const;
 
 /** Four bits of the flags are the job's priority. */
