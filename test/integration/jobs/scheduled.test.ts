@@ -67,3 +67,23 @@ it('keeps a refused run for later', async () => {
   await s.clock.advance(9000);
   expect(await schedules.get('s')).toMatchObject({ runs: 2, lastError: null });
 });
+
+it.each([
+  ['is kept', {}],
+  ['has expired', { retentionEnabled: true, completedRetentionSeconds: 60 }],
+])('skips its runs while the last job is retried, and its first message %s', async (_, options) => {
+  const s = await start(options);
+  const { schedules } = s.broker.client;
+  const every = { every: '1d', job: true, skipIfUnfinished: true };
+  await schedules.put('s', { queue: 'q', payload: 1, ...every });
+  const { jobId } = await schedules.run('s');
+  for (const _ of [1, 2]) {
+    await s.ack((await s.pop())[0], { status: 'dlq' });
+    expect((await s.post(`/jobs/${jobId}/retry`)).retried).toBe(true);
+  }
+  for (const _ of [1, 2, 3]) await s.clock.advance(8 * 3_600_000);
+  expect(await schedules.get('s')).toMatchObject({ runs: 0, skipped: 1 });
+  await s.ack((await s.pop())[0], { result: 1 });
+  await s.clock.advance(86_400_000);
+  expect(await schedules.get('s')).toMatchObject({ runs: 1, skipped: 1 });
+});

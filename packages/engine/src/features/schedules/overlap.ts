@@ -7,6 +7,9 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, partitionWork } from '../../state/work.ts';
 import { tableKey } from '../../tables/table-keys.ts';
+import { placeAt } from '../jobs/places.ts';
+import { JOB_FLAG, hasFlag, isOpenState } from '../jobs/records/record.ts';
+import { Jobs } from '../jobs/records/state.ts';
 
 /** Whether the due occurrence is skipped, which is then counted. */
 export function skipsRun(context: PlanContext, name: string, { overlap }: ScheduleRow): boolean {
@@ -50,7 +53,9 @@ function isUnfinished(state: State, partition: number, offset: number): boolean 
   const { partitions, cursors, handouts } = state;
   const row = partitions.numbers.get(partition);
   const queue = row === 0 ? undefined : state.queueOf(row);
-  if (queue === undefined || offset < partitions.logStart.get(row)) return false;
+  if (queue === undefined) return false;
+  if (isRetried(state, row, offset)) return true;
+  if (offset < partitions.logStart.get(row)) return false;
   chargeWork(state, partitionWork(queue));
   const readers = queue.groups.filter(
     (group) => group.isRegistered || cursors.find(row, group.number) !== 0,
@@ -66,4 +71,10 @@ function isUnfinished(state: State, partition: number, offset: number): boolean 
       );
     })
   );
+}
+
+/** Whether a message was that of a job which is open again, with another message. */
+function isRetried(state: State, row: number, offset: number): boolean {
+  const job = state.feature(Jobs).dormantAt(placeAt(state, row, offset));
+  return job !== undefined && isOpenState(job.state) && hasFlag(job, JOB_FLAG.REPLAYED);
 }

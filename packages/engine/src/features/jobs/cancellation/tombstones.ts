@@ -15,7 +15,7 @@ import {
 } from '../records/keys.ts';
 import { retainedRow } from '../places.ts';
 import type { Job, JobPlace } from '../records/record.ts';
-import { isCancelledJob } from '../records/record.ts';
+import { isCancelledJob, isOpenState } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { keepLink, setSide, storeJob } from '../records/write.ts';
 
@@ -112,12 +112,13 @@ export function noteStrayCopy(context: PlanContext, origin: JobPlace, copy: JobP
   else if (owner !== undefined) addTombstone(context, owner, copy);
 }
 
-/** Removes the row of a former place that is due, unless a cancellation needs it or still may. */
+/** Removes the row of a former place that is due, unless a cancellation needs it or still may. A schedule finds its open job by it. */
 export function reviewFormerPlace(context: PlanContext, tenant: string, { key, value }: Row): void {
   const { state } = context;
   const job = state.feature(Jobs).get(lastNumber(value));
   if (cancellationOf(state, tenant, lastNumber(value)) !== undefined) setSide(context, key, value);
-  else if (job !== undefined && mayReturn(state, placeIn(key))) keepLink(context, key, job);
+  else if (job !== undefined && (isOpenState(job.state) || mayReturn(state, placeIn(key))))
+    keepLink(context, key, job);
   else setSide(context, key);
 }
 
