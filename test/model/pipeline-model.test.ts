@@ -106,9 +106,12 @@ class Run {
     const job = this.#newJob({ partition: 'a', key: 'k', isTolerant: true });
     // The previous submit is repeated after this one, and changes nothing.
     const items = [{ ...this.#itemOf(job), key: 'k', followUp: true }, ...this.#lastFollowUp];
-    for (const item of items) this.#plan(jobsCommand([item], this.#driver.mintId()));
-    this.#lastFollowUp = items.slice(0, 1);
     const last = this.#jobs.findLast((it) => it.key && isOpen(it));
+    // The delay of a follow-up ends with the next one that is merged.
+    const delayed = last?.isHeld ? [{ ...items[0], id: `delayed-${job.id}`, delayMs: 1e9 }] : [];
+    for (const item of [...delayed, ...items])
+      this.#plan(jobsCommand([item], this.#driver.mintId()));
+    this.#lastFollowUp = items.slice(0, 1);
     if (last?.isHeld) last.payload = job.id;
     else this.#add(Object.assign(job, { blockers: last ? [last] : [] }));
   }

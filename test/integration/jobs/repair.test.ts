@@ -117,3 +117,20 @@ describe.each([
     expect([first.data, (await s.next()).data]).toEqual([2, 3]);
   });
 });
+
+it.each([
+  [3_600_000, 0],
+  [3_600_000, 20_000],
+  [10_000, 20_000],
+])('a follow-up replaces a delay of %i ms by its own of %i', async (first, delayMs) => {
+  const s = await start();
+  await s.submit({ key: 'k', followUp: true, payload: 1, delayMs: first });
+  await s.clock.advance(5000);
+  await s.submit({ key: 'k', followUp: true, payload: 2, delayMs });
+  if (delayMs > 0) {
+    await s.clock.advance(delayMs - 1000);
+    expect(await s.pop()).toEqual([]);
+  }
+  await s.clock.advance(2000);
+  expect(await s.pop()).toMatchObject([{ data: 2 }]);
+});

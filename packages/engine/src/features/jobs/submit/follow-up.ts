@@ -1,13 +1,18 @@
 // A submit with `followUp` whose key an open job has. Its payload must still run, after that job.
 
-import { isDefaultPartition, jobTransactionId, SEALING } from '@queen-ts/protocol';
+import {
+  isDefaultPartition,
+  jobTransactionId,
+  SEALING,
+  versionOfCapability,
+} from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { JOB_FLAG, flagsWithPriority, hasFlag, isHeldJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { storeJob } from '../records/write.ts';
+import { storeJob, updateJob } from '../records/write.ts';
 import { envelopeOfJob, holdMessage } from './message.ts';
 import type { Submitter } from './names.ts';
 
@@ -61,6 +66,12 @@ export function followUp(
     envelopeOfJob({ ...item, partition: job.partition, payload }, producerSub),
   );
   const flags = flagsWithPriority(job.flags, item.priority);
+  const { nowUs, clusterVersion } = context.state;
+  const isDelayed = item.delayUs > 0 || job.dueUs > nowUs;
+  if (isDelayed && clusterVersion >= versionOfCapability('followUpDelays')) {
+    const dueUs = item.delayUs && nowUs + item.delayUs;
+    return { merged: updateJob(context, job, { flags: flags & ~JOB_FLAG.PARKED, dueUs }) };
+  }
   if (flags === job.flags) return { merged: job };
   const deadlineUs = context.state.feature(Jobs).deadlineOf(job);
   return { merged: storeJob(context, job, { ...job, flags }, deadlineUs) };
