@@ -333,7 +333,10 @@ class Run {
   #advance(job): boolean {
     if (!isOpen(job) || !(job.isHeld || job.waits)) return false;
     // A parent that is about to fail waits again if its child was retried. It learns that when it is reached, or another child ends.
-    const isDue = job.isReached || !job.blockers.every(isOpen);
+    const line = this.#lines[job.partition];
+    const isReached =
+      job.isReached || job === (this.#isPopMode ? line.find((it) => !it.isReached) : line[0]);
+    const isDue = isReached || !job.blockers.every(isOpen);
     if (job.hasFailedChild && !job.needs.some(hasFailed) && isDue)
       Object.assign(job, { hasFailedChild: false, blockers: job.needs });
     const hasFailure = !job.isTolerant && job.blockers.some(hasFailed);
@@ -341,7 +344,7 @@ class Run {
     if (job.waits && job.isTolerant && job.blockers.length === 0)
       job.blockers = job.needs.filter(isOpen);
     job.hasFailedChild ||= job.waits && hasFailure;
-    if (job.hasFailedChild ? job.isReached : hasFailure) this.#end(job, 'failed');
+    if (job.hasFailedChild ? isReached : hasFailure) this.#end(job, 'failed');
     else if (job.blockers.length > 0 || job.hasFailedChild) return false;
     else {
       if (job.isHeld) this.#enter(job, job.needs.length === 0);

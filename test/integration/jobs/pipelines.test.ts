@@ -472,3 +472,29 @@ it.each([
   await s.finish({ d: 4, e: 5, f: 6 });
   expect((await s.get('/jobs/counts')).counts.completed).toBe(6);
 });
+
+describe('a parent with nothing ahead of it fails with its child without a pop', () => {
+  it.each(['before', 'after'])('if that fails %s the ack of an earlier job', async (when) => {
+    const s = await scene('ordered');
+    await s.submit('earlier', 'p');
+    await s.step((await s.pop())[1], [child('a')]);
+    const earlier = await s.next();
+    if (when === 'before') await s.finish({ a: 'dlq' });
+    expect(await s.states('p')).toBe('waiting');
+    await s.ack(earlier, { result: 1 });
+    if (when === 'after') await s.finish({ a: 'dlq' });
+    await s.until('earlier p', 'completed failed');
+  });
+
+  it.each(['ordered', 'pop'])('after a seek, and after a retry, in %s mode', async (mode) => {
+    const s = await scene(mode);
+    await s.submit('p');
+    await s.step(await s.next(), [child('a')]);
+    await s.post(`${GROUP}/seek`, { timestamp: '2000-01-01T00:00:00Z' });
+    await s.finish({ a: 'dlq' });
+    await s.until('p', 'failed');
+    await s.post('/jobs/p/retry');
+    await s.finish({ a: 'dlq' });
+    await s.until('p a', 'failed failed');
+  });
+});

@@ -33,7 +33,7 @@ import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/can
 import { isKeyTaken } from './catch-up.ts';
 import { hasLostChild } from './dependencies/lost-children.ts';
 import { marksOf, startJobs } from './deliveries.ts';
-import { holdSuspended, unsuspendedEnd } from './pipelines/suspension.ts';
+import { holdSuspended, unsuspendedEnd, wakeFailingParent } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
   clearProvisional,
@@ -112,10 +112,13 @@ export class JobTracker implements JobEvents {
       return undefined;
     const at = { group, row: this.#state.partitions.numbers.get(effect.partition) };
     const updateRecords = this.#observeGroup(at, effect);
-    if (!hasCancelledIn(this.#state, at.row) && !isProvisional(this.#state, at))
+    const isUnblocking = hasCancelledIn(this.#state, at.row) || isProvisional(this.#state, at);
+    if (!isUnblocking && !this.#jobs.places.suspendedFrom(placeAt(this.#state, at.row, 0)))
       return updateRecords;
     return () => {
       updateRecords?.();
+      wakeFailingParent(this.#context, at);
+      if (!isUnblocking) return;
       clearProvisional(this.#context, at);
       unblockNextLater(this.#context, at);
       // The lease of a cancelled job may now end sooner.
@@ -267,6 +270,7 @@ export class JobTracker implements JobEvents {
       if (next < heldTo) unblockGroup(this.#context, at, next);
     }
     if (hasCancelledIn(this.#state, at.row)) unblockNextLater(this.#context, at);
+    wakeFailingParent(this.#context, at);
     return result;
   }
 
@@ -488,6 +492,9 @@ export class JobTracker implements JobEvents {
       from: placeAt(state, row, from),
       toExclusive: state.partitions.logStart.get(row),
     });
+    if (this.#jobs.places.suspendedFrom(placeAt(state, row, 0)))
+      for (const group of state.queueOf(row)!.groups)
+        wakeFailingParent(this.#context, { group, row });
     if (!hasCancelledIn(state, row)) return;
     for (const group of state.queueOf(row)!.groups) unblockNextLater(this.#context, { group, row });
   }

@@ -2,6 +2,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
+import { unsettledRun } from '../../state/handouts.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -58,6 +59,15 @@ export function isAhead(state: State, { group, row }: GroupAt, offset: number): 
     offset >= handouts.fresh(cursorRow, cursors.next.get(cursorRow)) ||
     handouts.find(cursorRow, offset) !== 0
   );
+}
+
+/** The head of an ordered group, or in pop mode the first message that was never handed out. */
+export function nextOffsetOf(state: State, { group, row }: GroupAt, cursorRow: number): number {
+  const { cursors, handouts, partitions } = state;
+  const from = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(row));
+  return group.isPopMode
+    ? Math.max(from, handouts.fresh(cursorRow, from))
+    : unsettledRun(handouts, cursorRow, from).from;
 }
 
 /**

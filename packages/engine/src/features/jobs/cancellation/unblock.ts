@@ -8,14 +8,13 @@ import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
 import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
 import { isLeased } from '../../../messaging/pop-mode/handout-row.ts';
-import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { hasCancelledIn } from '../../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled, settleCancelled } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
-import { groupsAt, retainedRow } from '../places.ts';
+import { groupsAt, nextOffsetOf, retainedRow } from '../places.ts';
 import { isProvisional, markProvisional } from './provisional-cursors.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
@@ -76,15 +75,6 @@ export function heldUntilUs(state: State, { group, row }: GroupAt, offset: numbe
   if (cursors.isLeased(cursorRow, nowUs)) return cursors.deliveries.leaseExpiresUs.get(cursorRow);
   const handout = group.isPopMode ? handouts.find(cursorRow, offset) : 0;
   return handout !== 0 && isLeased(state, handout) ? handouts.visibleUs.get(handout) : 0;
-}
-
-/** The head of an ordered group, or in pop mode the first message that was never handed out. */
-function nextOffsetOf(state: State, { group, row }: GroupAt, cursorRow: number): number {
-  const { cursors, handouts, partitions } = state;
-  const from = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(row));
-  return group.isPopMode
-    ? Math.max(from, handouts.fresh(cursorRow, from))
-    : unsettledRun(handouts, cursorRow, from).from;
 }
 
 function isInBackoffFor(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {

@@ -31,7 +31,7 @@ import {
   updateJob,
 } from '../records/write.ts';
 import { isDeadlocked } from './deadlock.ts';
-import { unsuspendedEnd } from './suspension.ts';
+import { holdSuspended, nextToClaim, unsuspendedEnd } from './suspension.ts';
 
 /** How long a parent waits for room for its dead letter. */
 const NO_ROOM_WAIT_US = 1_000_000;
@@ -52,10 +52,19 @@ export function advanceParent(context: PlanContext, job: Job): void {
   if (failed === undefined) return awaitChildrenAgain(context, job);
   if (!context.mayFile) return void storeJob(context, job, job, state.nowUs + NO_ROOM_WAIT_US);
   const error = failureOf(failed[0], state.feature(Jobs).stateOf(failed[1]), 'child');
+  if (reachedPlace(state, job) === undefined) holdWhereNext(context, job);
   const reached = reachedPlace(state, job);
-  // The claim that reaches its message makes it due again.
-  if (reached === undefined) storeJob(context, job, job, Infinity);
-  else reject(context, ...reached, error);
+  if (reached !== undefined) return reject(context, ...reached, error);
+  // It becomes due again when its group reaches its message.
+  const current = state.feature(Jobs).get(job.serial)!;
+  storeJob(context, current, current, Infinity);
+}
+
+/** Does what the next claim would do. */
+function holdWhereNext(context: PlanContext, job: Job): void {
+  for (const place of job.places)
+    for (const at of groupsAt(context.state, job, place))
+      if (nextToClaim(context.state, at) === place.offset) holdSuspended(context, at, place.offset);
 }
 
 /** A step that continues after failures also waits for the failed children that were retried meanwhile. */

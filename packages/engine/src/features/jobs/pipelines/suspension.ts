@@ -17,7 +17,7 @@ import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
-import { groupsAt, placeAt } from '../places.ts';
+import { groupsAt, nextOffsetOf, placeAt } from '../places.ts';
 import { placeIn } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, isJobFor } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -78,6 +78,27 @@ export function holdSuspended(context: PlanContext, at: GroupAt, offset: number)
   const job = state.feature(Jobs).at(placeAt(state, at.row, offset))!;
   if (hasFlag(job, JOB_FLAG.CHILD_FAILED)) storeJob(context, job, job);
   return true;
+}
+
+/** The offset at which a group's next claim would start. Undefined during a lease, and in pop mode without a cursor. */
+export function nextToClaim(state: State, at: GroupAt): number | undefined {
+  const { cursors, partitions } = state;
+  const cursorRow = cursors.find(at.row, at.group.number);
+  if (cursorRow !== 0)
+    return cursors.hasLease(cursorRow) ? undefined : nextOffsetOf(state, at, cursorRow);
+  if (at.group.isPopMode) return undefined;
+  return Math.max(seedOfGroup(state, at.group, at.row), partitions.logStart.get(at.row));
+}
+
+/** Call it when a group has moved. A parent with a failed child becomes due once nothing is ahead of it. */
+export function wakeFailingParent(context: PlanContext, at: GroupAt): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  if (!jobs.places.suspendedFrom(placeAt(state, at.row, 0))) return;
+  const offset = nextToClaim(state, at);
+  const job = offset === undefined ? undefined : jobs.at(placeAt(state, at.row, offset));
+  if (job && hasFlag(job, JOB_FLAG.CHILD_FAILED) && jobs.deadlineOf(job) === Infinity)
+    storeJob(context, job, job);
 }
 
 /** Whether a cursor is at a waiting parent before `offset`. It must stay suspended, or that parent could not fail with a child. */
