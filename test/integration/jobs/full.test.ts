@@ -268,3 +268,16 @@ test('at a full budget, jobs are retried and a dead letter is replayed @slow', a
   const [{ id }] = (await node.get('/dlq?queue=plain')).messages;
   expect((await node.post(`/dlq/${id}/replay`, {})).status).toBe(200);
 });
+
+test('the ids of merged follow-ups count for their queue, and its deletion frees them', async () => {
+  const node = await small();
+  const budget = () => node.operator.get('/resources/state-budget');
+  const items = Array.from({ length: 300 }, (_, i) => ({ id: `v${i}`, key: 'k', followUp: true }));
+  await node.submit(...items);
+  const { usedBytes, holders } = await budget();
+  expect(holders[0]).toMatchObject({ kind: 'jobs', name: 'q' });
+  expect(holders[0].bytes).toBeGreaterThan(0.8 * usedBytes);
+  await node.send('DELETE', '/resources/queues/q');
+  await node.clock.advance(1000);
+  expect((await budget()).usedBytes).toBeLessThan(0.2 * usedBytes);
+});

@@ -13,7 +13,7 @@ import { Jobs } from './records/state.ts';
 import { JOB_ENDS } from './sweep.ts';
 import { endJob, setSide, storeJob } from './records/write.ts';
 
-/** Held jobs count as messages of their queue. Failed ones lose the messages that they keep. */
+/** Held jobs count as messages of their queue. Failed ones lose the messages that they keep. A deletion also takes its `MERGED` rows. */
 export const HELD_JOBS: QueueMessages = {
   count: (state, queue) => state.feature(Jobs).places.countHeld(queue.number),
   remove(context, queue, { beforeUs }) {
@@ -26,7 +26,13 @@ export const HELD_JOBS: QueueMessages = {
     for (const job of taken) endJob(context, job, end, cause);
     const kept = earlier(jobs.places.firstKept(queue.number, stepRowsMax - taken.length));
     for (const job of kept) storeJob(context, job, { ...job, places: [] });
-    return { removed: taken.length, isDone: taken.length + kept.length < stepRowsMax };
+    const left = stepRowsMax - taken.length - kept.length;
+    const merged =
+      beforeUs === undefined && left > 0
+        ? firstKeys(jobs.side, sideKey(queue.tenant, SIDE.MERGED, queue.number), left)
+        : [];
+    for (const key of merged) setSide(context, key);
+    return { removed: taken.length, isDone: merged.length < left };
   },
 };
 

@@ -30,8 +30,11 @@ export function queueBytes(
   { state, tenant }: Owner,
   name: string,
 ): { jobs: number; timers: number } {
+  const { lists, mergedBytes } = state.feature(Jobs);
+  const queue = state.tenants.queuesOf(tenant).get(name);
+  const merged = (queue && mergedBytes.get(queue.number)) ?? 0;
   return {
-    jobs: state.feature(Jobs).lists.tenants.get(tenant)?.queues.get(name)?.bytes ?? 0,
+    jobs: (lists.tenants.get(tenant)?.queues.get(name)?.bytes ?? 0) + merged,
     timers: state.feature(Timers).usage.get(tenant)?.queues.get(name)?.rowBytes ?? 0,
   };
 }

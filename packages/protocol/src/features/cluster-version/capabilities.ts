@@ -107,6 +107,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   envelopes: 8,
   originalTimes: 8,
   foundJobs: 8,
+  mergedIdsByQueue: 8,
   followUpDelays: 8,
   poolMemory: 8,
   deepRepairs: 8,

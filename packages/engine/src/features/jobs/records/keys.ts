@@ -111,6 +111,11 @@ export function placeIn(key: Uint8Array): JobPlace {
   return { queue: lastNumber(key, 2), partition: lastNumber(key, 1), offset: lastNumber(key) };
 }
 
+/** The queue of a `MERGED` row, or 0 for one of cluster version 7. */
+export function queueOfMerged(key: Uint8Array): number {
+  return key.length - key.indexOf(0) > 3 * WIDE ? lastNumber(key, 2) : 0;
+}
+
 /** A keyed hash of some names, as two numbers of 52 bits. */
 export function hashOfNames(
   state: State,

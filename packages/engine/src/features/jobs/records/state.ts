@@ -24,6 +24,7 @@ import {
   jobIdKey,
   lastNumber,
   placeIn,
+  queueOfMerged,
   serialKey,
   sideKey,
   splitSideKey,
@@ -66,6 +67,8 @@ export class Jobs {
   readonly loggedBytes = new Map<string, number>();
   /** By queue number: its tombstones. */
   readonly tombstones = new Map<number, number>();
+  /** By queue number: the bytes of its `MERGED` rows. */
+  readonly mergedBytes = new Map<number, number>();
   /** By group number: its `PROVISIONAL` rows. */
   readonly provisional = new Map<number, number>();
   /** How many rows of both tables have an address in the log. */
@@ -275,6 +278,7 @@ export class Jobs {
     else if (kind === SIDE.FORMER)
       this.places.placeDormant(placeIn(key), 1, lastNumber(key, 3), sign);
     else if (kind === SIDE.RETRY_DELAY) this.unrefusedBytes += sign * sizeOf(row);
+    else if (kind === SIDE.MERGED) addTo(this.mergedBytes, queueOfMerged(key), sign * sizeOf(row));
     else if (kind === SIDE.CANCELLATION) this.cancellations += sign;
     else if (kind === SIDE.PROVISIONAL) {
       addTo(this.provisional, lastNumber(key, 1), sign);

@@ -1,7 +1,7 @@
 // Finds the job that an id, a transaction id or a key names. A name that a caller with limited grants has chosen never
 // answers another caller's submit, unless that is to the same partition.
 
-import { allows } from '@queen-ts/protocol';
+import { allows, versionOfCapability } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { Scope } from '../../../state/tenancy/scope.ts';
 import { chargeWork } from '../../../state/work.ts';
@@ -26,10 +26,18 @@ export function aliasKey(
 }
 
 /** Undefined unless a repeat of the item can be recognised only by its id. */
-export function mergedKey({ state, tenant }: Scope, item: JobItem): Uint8Array | undefined {
+export function mergedKey(
+  scope: Scope,
+  item: JobItem,
+  clusterVersion = scope.state.clusterVersion,
+): Uint8Array | undefined {
+  const { state, tenant } = scope;
   const { queue, partition, id, followUp, transactionId } = item;
   if (!followUp || id === undefined || transactionId !== undefined) return undefined;
-  return sideKey(tenant, SIDE.MERGED, ...hashOfNames(state, tenant, queue, partition, id));
+  const hashes = hashOfNames(state, tenant, queue, partition, id);
+  return clusterVersion < versionOfCapability('mergedIdsByQueue')
+    ? sideKey(tenant, SIDE.MERGED, ...hashes)
+    : sideKey(tenant, SIDE.MERGED, scope.queueNamed(queue)?.number ?? 0, ...hashes);
 }
 
 /** The job that an earlier submit to the partition got for this transaction id, or for this follow-up's id. */
@@ -37,7 +45,10 @@ export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
   const key = item.transactionId === undefined ? mergedKey(scope, item) : aliasKey(scope, item);
   if (key === undefined) return undefined;
   const jobs = scope.state.feature(Jobs);
-  const row = jobs.side.get(key);
+  // The rows of cluster version 7 last for ten minutes after the upgrade.
+  const row =
+    jobs.side.get(key) ??
+    (item.transactionId === undefined ? jobs.side.get(mergedKey(scope, item, 7)!) : undefined);
   const job = row && jobs.get(lastNumber(row.value));
   return job !== undefined && job.state !== 'erased' && mayUseJob(scope, job, 'see')
     ? job
