@@ -6,6 +6,9 @@ import { basename } from 'node:path';
 interface Schema {
   readonly $ref?: string;
   readonly properties?: Record<string, Schema>;
+  /** Each pattern is one other spelling of a field. */
+  readonly patternProperties?: Record<string, Schema>;
+  readonly pattern?: string;
   readonly additionalProperties?: Schema | boolean;
   readonly items?: Schema;
   readonly oneOf?: Schema[];
@@ -79,10 +82,14 @@ function fieldsOf(
   const field = (name: string): string => (path === '' ? name : `${path}.${name}`);
   const alternatives = [schema.oneOf, schema.anyOf, schema.allOf].flat();
   const values = (schema.enum ?? [schema.const]).filter((value) => typeof value === 'string');
+  if (schema.pattern?.split('|').includes('^$')) values.push('');
+  const spellings = Object.entries(schema.patternProperties ?? {}).map(
+    ([pattern, child]) => [pattern.slice(1, -1), child] as const,
+  );
   return [
     // Sentences are messages for people; single words are values that programs match.
     ...values.filter((value) => !value.includes(' ')).map((value) => `${path}=${value}`),
-    ...Object.entries(schema.properties ?? {}).flatMap(([name, child]) => [
+    ...[...Object.entries(schema.properties ?? {}), ...spellings].flatMap(([name, child]) => [
       field(name),
       ...below(child, field(name)),
     ]),
