@@ -60,11 +60,12 @@ export function advanceParent(context: PlanContext, job: Job): void {
   storeJob(context, current, current, Infinity);
 }
 
-/** Does what the next claim would do. */
+/** Does what the next claim of the group that runs the job would do. If it failed elsewhere, that claim would open it again. */
 function holdWhereNext(context: PlanContext, job: Job): void {
   for (const place of job.places)
     for (const at of groupsAt(context.state, job, place))
-      if (nextToClaim(context.state, at) === place.offset) holdSuspended(context, at, place.offset);
+      if (at.group.number === job.runner && nextToClaim(context.state, at) === place.offset)
+        holdSuspended(context, at, place.offset);
 }
 
 /** A step that continues after failures also waits for the failed children that were retried meanwhile. */
