@@ -52,9 +52,11 @@ const RECHECK_US = 60_000_000;
 /** The same for a child that is not kept. Its room may be in the reserve, where the next steps wait for it. */
 const BRIEF_RECHECK_US = 1_000_000;
 
-/** The side rows whose first number is a queue or a group. */
-const OF_QUEUE = new Set(
-  [SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS, SIDE.RESUME].map((it) => it.charCodeAt(0)),
+/** The side rows that take turns by their first number: a queue, a group, or a job that was cancelled or retried. */
+const WITH_TURNS = new Set(
+  [SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS, SIDE.RESUME, SIDE.ABORT, SIDE.RETRY, SIDE.REPAIR].map(
+    (it) => it.charCodeAt(0),
+  ),
 );
 
 const JOB = 'job upkeep';
@@ -99,7 +101,7 @@ export const JOB_UPKEEP: readonly BackgroundWork[] = [
   dueRows({
     job: JOB,
     table: (state) => state.feature(Jobs).side,
-    turns: (key) => byQueue(key) + (OF_QUEUE.has(key[byTenant(key)]!) ? WIDE : 0),
+    turns: (key) => byQueue(key) + (WITH_TURNS.has(key[byTenant(key)]!) ? WIDE : 0),
     plan: planSide,
   }),
   dueRows({

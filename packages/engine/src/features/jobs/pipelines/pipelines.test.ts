@@ -46,6 +46,18 @@ test('shared children are cancelled newest first, in whatever order the last par
   expect(statesOf('older', 'newer')).toEqual(['cancelled', 'cancelled']);
 });
 
+test('a small cancellation does not wait for a large one', () => {
+  const { submit, pop, waitFor, cancel, planCycle, statesOf } = start();
+  const ids = Array.from({ length: 1000 }, (_, i) => `c${i}`);
+  submit({ id: 'large' }, { id: 'small' });
+  waitFor('large', pop('large'), ...ids.map((id) => ({ id })));
+  waitFor('small', pop('small'), { id: 'only' });
+  cancel('large');
+  cancel('small');
+  planCycle();
+  expect(statesOf('only', 'c999', 'c0')).toEqual(['cancelled', 'cancelled', 'waiting']);
+});
+
 /** A job's id is also its payload, and by default its partition. */
 function start() {
   const driver = new EngineDriver();
@@ -76,6 +88,7 @@ function start() {
       driver.ack([{ partition: partitionNumber, id, lease, status: 'dlq' }], 'g');
     },
     cancel: (id: string) => driver.plan({ kind: 'changeJob', id, action: 'cancel' }),
+    planCycle: () => driver.cycle(() => driver.engine.planDue()),
     planDue: (): void => {
       while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
         driver.cycle(() => driver.engine.planDue());
