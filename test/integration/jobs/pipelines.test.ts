@@ -498,3 +498,18 @@ describe('a parent with nothing ahead of it fails with its child without a pop',
     await s.until('p a', 'failed failed');
   });
 });
+
+it('runs no next step when a seek brings back a parent that has failed with its child', async () => {
+  const s = await scene('ordered');
+  await s.submit('p');
+  await s.step(await s.next(), [child('a')]);
+  await s.finish({ a: 'dlq' });
+  await s.until('p', 'failed');
+  await s.post(`${GROUP}/seek`, { timestamp: '2000-01-01T00:00:00Z' });
+  const again = await s.next();
+  expect([again.jobId, await s.states('p')]).toEqual([undefined, 'failed']);
+  await s.ack(again);
+  await s.post('/jobs/p/retry');
+  await s.finish({ a: 1 });
+  expect(idsOf([await s.next()])).toBe('p1');
+});

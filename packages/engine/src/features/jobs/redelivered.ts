@@ -14,6 +14,7 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { placeAt } from './places.ts';
+import { hasFailedWithOther } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { updateJob } from './records/write.ts';
 
@@ -33,6 +34,8 @@ export function reopenFailed(
     next = found.offset + 1;
     if (jobs.stateOf(found.serial) !== 'failed') continue;
     const job = jobs.get(found.serial)!;
+    // Only a retry runs its children again, and its next step must not run without them.
+    if (hasFailedWithOther(job)) continue;
     const runner = state.groups.get(job.runner);
     const isOwn = runner === undefined ? job.group === group.name : runner === group;
     if (

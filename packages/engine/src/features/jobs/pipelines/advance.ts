@@ -60,7 +60,7 @@ export function advanceParent(context: PlanContext, job: Job): void {
   storeJob(context, current, current, Infinity);
 }
 
-/** Does what the next claim of the group that runs the job would do. If it failed elsewhere, that claim would open it again. */
+/** Does what the next claim of the group that runs the job would do. If it failed elsewhere, that group would get its message again. */
 function holdWhereNext(context: PlanContext, job: Job): void {
   for (const place of job.places)
     for (const at of groupsAt(context.state, job, place))
