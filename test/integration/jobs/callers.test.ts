@@ -40,7 +40,7 @@ it.each([
 ])('runs the newest follow-up of %s last', async (_, partitions, alternates) => {
   const s = await scene('ordered');
   const client = granted(s, ['produce']);
-  for (const [i, partition] of [...partitions].entries()) {
+  for (const [i, partition] of partitions.split('').entries()) {
     const caller = alternates && i % 2 === 1 ? client : s;
     await caller.submit({ key: 'k', followUp: true, partition, payload: i + 1 });
   }

@@ -176,7 +176,7 @@ test('a wait for a job takes room for its result once', async () => {
     { transactionId, partitionId, leaseId, result: 'x'.repeat(2 ** 20) },
   ]);
   const parts = [];
-  const { take } = ResponseRoom.prototype;
+  const take = Reflect.get(ResponseRoom.prototype, 'take');
   let heldMax = 0;
   const spy = vi.spyOn(ResponseRoom.prototype, 'take').mockImplementation(function (...input) {
     const taken = take.apply(this, input);
