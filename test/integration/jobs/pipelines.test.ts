@@ -513,3 +513,13 @@ it('runs no next step when a seek brings back a parent that has failed with its 
   await s.finish({ a: 1 });
   expect(idsOf([await s.next()])).toBe('p1');
 });
+
+it('runs no next step when a new group gets a parent that was removed while it waited', async () => {
+  const s = await scene('ordered');
+  await s.submit('p');
+  await s.step(await s.next(), [child('a')]);
+  await s.send('DELETE', GROUP);
+  await s.until('p a', 'removed cancelled');
+  const again = await s.next();
+  expect([again.jobId, await s.states('p')]).toEqual([undefined, 'removed']);
+});

@@ -181,6 +181,8 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   if (isOpen && !isOpenState(old.state) && state.feature(Jobs).lists.keyHolders(job).length > 0)
     job.key = undefined;
   if (!isOpen && hasMessageRow(job) && job.state !== 'failed') job.places = [];
+  // Its children are cancelled, so its next step must not run if its message is delivered after all.
+  if (job.state === 'removed' && isSuspended(old)) job.places = [];
   if (job.step > 0 && job.state !== 'waiting')
     job.flags &= ~(JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING);
   if (job.step > 0 && job.state === 'completed') job.extra = undefined;
