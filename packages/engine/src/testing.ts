@@ -8,6 +8,7 @@ export { ackCommand, popCommand, pushCommand } from './testing/commands.ts';
 export type { AckItem, PopFields, PushItem } from './testing/commands.ts';
 export { EngineDriver, MemoryPayloads, TEST_START_US } from './testing/driver.ts';
 export type { AckedItem, Popped, PoppedMessage, PushedItem, Signal } from './testing/driver.ts';
+export { PRIORITY_BYTES, PRIORITY_MARK } from './messaging/dead-letters/file.ts';
 export { findLinked } from './messaging/push/link-keys.ts';
 export { restoredFrom } from './testing/deliveries.ts';
 export { dump } from './testing/dump.ts';

@@ -1,6 +1,7 @@
 // A message is given up only for its own failures, or after it expired while it was delivered alone.
 
 import { decodeUtf8 } from '@queen-ts/base';
+import { PRIORITY_BYTES, PRIORITY_MARK } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type {
   CursorPutEffect,
@@ -104,5 +105,6 @@ export function errorOf(
   entry: Entry,
 ): string {
   if (entry.type !== 'command') return '';
-  return decodeUtf8(entry.payload, recordStart + blockSize, recordStart + recordSize) ?? '';
+  const tail = entry.payload.subarray(recordStart + blockSize, recordStart + recordSize);
+  return decodeUtf8(tail, tail[0] === PRIORITY_MARK ? PRIORITY_BYTES : 0, tail.length) ?? '';
 }
