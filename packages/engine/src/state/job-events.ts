@@ -107,8 +107,8 @@ export interface JobEvents {
   isProvisional(at: GroupAt): boolean;
   /** Deletes one of the cursors that a group has only because of cancelled jobs. Returns false if it has none. */
   dropProvisionalCursor(group: GroupState): boolean;
-  /** Cursors of a group that keeps its subscription were deleted. */
-  lostCursors(group: GroupState): void;
+  /** Cursors of a subscribed group are deleted. Those that its totals need come back after `delayUs`. */
+  lostCursors(group: GroupState, delayUs?: number): void;
   /** The messages from `from` to the new start of the partition at `row` are gone. */
   trimmed(row: number, from: number, cause: TrimCause): void;
   /** The group will not get the queue's messages from before `beforeUs`. Without a group, the queue is deleted. */

@@ -119,8 +119,9 @@ function aged({ state }: EngineView, row: number, counted: Counted): Aged {
 }
 
 /**
- * Once the leader has done the work that is due, a cancelled job is pending only because of a lease. A copy for another
- * group is pending only as the first message of a group without a cursor.
+ * Once the leader has done the work that is due, a cancelled job is pending only because of a lease, or for a group
+ * whose deletion has just taken its cursor. A copy for another group is pending only as the first message of a group
+ * without a cursor.
  */
 function checkSkipped(
   { state }: EngineView,
@@ -140,6 +141,8 @@ function checkSkipped(
       (it) => it.first <= offset && offset <= it.last && (it.group ?? group.name) === group.name,
     );
   const isHeld = (offset: number): boolean =>
+    (cursorRow === 0 &&
+      side.get(sideKey(group.queue.tenant, SIDE.CURSORS, group.number)) !== undefined) ||
     (cursorRow !== 0 && cursors.deliveries.leaseExpiresUs.get(cursorRow) > nowUs) ||
     (group.isPopMode && handed.has(offset) && raw.isHeld(handed.get(offset)!, nowUs)) ||
     side.get(sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, number, offset)) !== undefined;

@@ -481,8 +481,8 @@ export class JobTracker implements JobEvents {
     return dropProvisionalCursor(this.#context, group);
   }
 
-  lostCursors(group: GroupState): void {
-    createCursorsLater(this.#context, group);
+  lostCursors(group: GroupState, delayUs = 0): void {
+    createCursorsLater(this.#context, group, 0, delayUs);
   }
 
   trimmed(row: number, from: number, cause: TrimCause): void {

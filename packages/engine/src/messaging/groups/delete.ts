@@ -14,6 +14,9 @@ import { revokeReceipts } from '../pop-mode/set-mode.ts';
 import { trimPartition } from '../retention/retention.ts';
 import { putRoute } from '../routing/rules.ts';
 
+/** A deletion that has taken no step for this long has stopped. A cursor created sooner would make it start over. */
+const ABANDONED_AFTER_US = 5_000_000;
+
 /** Plans one step of the deletion. Deleting a group that does not exist succeeds. */
 export function planDeleteGroup(
   context: PlanContext,
@@ -67,6 +70,8 @@ function deleteRows(
   const budget = { left: partitionsPerStep(step.budget, group.queue) };
   // A recreated cursor counts deliveries from 1 again, so earlier receipts must not match it.
   if (from === 0) revokeReceipts(context, group, false);
+  // Any step may be the last that runs.
+  context.jobs.lostCursors(group, command.withRegistration ? ABANDONED_AFTER_US : 0);
   let deleted = countedBefore;
   for (let ordinal = from; ordinal < partitions.end; ordinal += 1) {
     if (budget.left <= 0) return outcome(deleted, false, ordinal);
@@ -100,7 +105,6 @@ function deleteRows(
   }
   if (!command.withRegistration) {
     revokeReceipts(context, group, false);
-    context.jobs.lostCursors(group);
     return outcome(deleted, false, undefined);
   }
   // A pop between two steps may have created a cursor in a partition already visited. Start over.

@@ -3,6 +3,7 @@
 import { nextStep } from '@queen-ts/protocol';
 import type { Command, Outcome } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
+import { completed, readTotals } from '../../../index.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import { popCommand } from '../../../testing/commands.ts';
 import { restoredFrom } from '../../../testing/deliveries.ts';
@@ -88,6 +89,36 @@ test('every replay of a job is delivered until the job is cancelled, and none af
   pass(0);
   // An entry replaces at most ten rows of former places.
   expect([...counts, side.count]).toEqual([101, 102, 94, 1]);
+});
+
+describe.each([false, true])('a deletion of a group, withRegistration %s', (withRegistration) => {
+  const first = { kind: 'deleteGroup', ...AT, withRegistration };
+  const startGroup = () => {
+    const started = start({ stepRowsMax: 1 });
+    for (const partition of ['Default', 'b', 'c'])
+      started.driver.push({ queue: 'q', partition, id: 'm' });
+    started.pop();
+    started.cancel(1, () => 'g');
+    return started;
+  };
+
+  test('leaves a cancelled job out of the totals if it stops halfway', () => {
+    const { driver, pass } = startGroup();
+    expect(nextStep(first, driver.plan(first))).toBeDefined();
+    pass(6);
+    const [{ groups }] = completed(readTotals(driver.engine.view(driver.nowUs)));
+    expect(groups).toMatchObject([{ group: 'g', pending: 3 }]);
+  });
+
+  test('ends although the leader works between its steps', () => {
+    const { driver, pass } = startGroup();
+    let step = first;
+    for (let i = 0; i < 10 && step !== undefined; i += 1) {
+      step = nextStep(step, driver.plan(step));
+      pass(1);
+    }
+    expect(step).toBeUndefined();
+  });
 });
 
 function start(limits = {}) {

@@ -56,12 +56,22 @@ export function reviewProvisional(context: PlanContext, { key, value }: Row): vo
 }
 
 /** Schedules the creation of a subscribed group's cursors in the partitions with cancelled jobs, from `from` on. */
-export function createCursorsLater(context: PlanContext, group: GroupState, from = 0): void {
+export function createCursorsLater(
+  context: PlanContext,
+  group: GroupState,
+  from = 0,
+  delayUs = 0,
+): void {
   const { cancelled, nowUs } = context.state;
   const { queue } = group;
   const partition = cancelled.partitionFrom({ queue: queue.number, partition: from });
   if (partition === undefined || !group.isRegistered || queue.isDeleted) return;
-  setSide(context, sideKey(queue.tenant, SIDE.CURSORS, group.number), numbersKey(partition), nowUs);
+  setSide(
+    context,
+    sideKey(queue.tenant, SIDE.CURSORS, group.number),
+    numbersKey(partition),
+    nowUs + delayUs,
+  );
 }
 
 /** Handles one partition of a `CURSORS` row. */
