@@ -58,7 +58,7 @@ export class MixedPool {
         [{ kind: 'setPool', pool: POOL, definition: undefined }, 0.3],
         [{ kind: 'setPoolKey', ...at, override: { ...limits(), weight: dice.between(1, 3) } }, 1],
         [{ kind: 'pausePoolKey', target: at, pause: dice.chance(0.5) ? pause : undefined }, 1],
-        [{ kind: 'readPoolKeys', ...at, key: dice.chance(0.5) ? at.key : undefined, limit: 3 }, 1],
+        [readOf(at.key, dice.chance(0.5)), 1],
         [this.#scene.push(items), 4],
       ]),
     );
@@ -121,4 +121,10 @@ export class MixedPool {
       host.violate('a paused key gets nothing', what);
     if (own + 1 === limit) host.count('poolKeyFilled');
   }
+}
+
+/** A read of one key, of the first keys, or of the memory of all. */
+function readOf(key: string, isNarrow: boolean): Command {
+  if (key === '') return { kind: 'readPoolMemory', only: undefined };
+  return { kind: 'readPoolKeys', pool: POOL, key: isNarrow ? key : undefined, limit: 3 };
 }
