@@ -12,7 +12,7 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 export const GROUP_MOVES_SEED = 407;
 
 /** Runs that remove jobs and retry one, which other seeds seldom do. */
-export const JOB_SEEDS = [1, 29];
+export const JOB_SEEDS = [1, 29, 132];
 
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
 export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 118, 170, 942];
