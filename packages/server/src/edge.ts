@@ -33,6 +33,7 @@ import { Receipts } from './security/receipts/receipts.ts';
 import type { KeyReader } from './security/receipts/receipts.ts';
 import type { SharedLimits } from './http/budgets/shared-limits.ts';
 import { readKeyTable } from '@queen-ts/engine';
+import { JobSubscriptions, SUBSCRIBED_JOBS_MAX } from './http/watch/job-subscriptions.ts';
 import type { WatchSource } from './http/watch/source.ts';
 import { WatchedPartitions } from './http/watch/watched-partitions.ts';
 import { UNSENT_BYTES_MAX, Watchers } from './http/watch/watchers.ts';
@@ -142,6 +143,7 @@ export interface Edge extends HotEdge, Omit<EdgeParts, keyof HotEdgeParts | 'eph
   readonly allEphemeral: EdgeParts['ephemeral'];
   readonly monitor: Monitor;
   readonly watched: WatchedPartitions;
+  readonly jobSubscriptions: JobSubscriptions;
   /** Pops in progress, of ephemeral queues. */
   readonly ephemeralPops: LongResponses;
   readonly startedUs: number;
@@ -183,6 +185,11 @@ export function createEdge(parts: EdgeParts): Edge {
     ...parts,
     accessControl: hot.accessControl,
     watched,
+    jobSubscriptions: new JobSubscriptions(
+      broker,
+      clock,
+      fitted(parts.config, SUBSCRIBED_JOBS_MAX),
+    ),
     allEphemeral: parts.ephemeral,
     monitor: new Monitor({ ...hot, ...parts, ...parts.monitored }),
     ephemeralPops: new LongResponses(parts.popsMax ?? POPS_MAX),

@@ -2950,7 +2950,14 @@ type JobTotals = {
   leaseExpired: number;
 };
 
-type JobsById = { jobs: JobFields[]; missing: string[] };
+type JobsById = {
+  jobs: JobFields[];
+  missing: string[];
+  /** With `subscription`: completed jobs as `[id, result]`, or as `[id]` without one. */
+  results?: unknown[][];
+  /** This node does not have the subscription. Start another with all open jobs. */
+  unknownSubscription?: boolean;
+};
 
 type JobResults = {
   results: unknown[];
@@ -4184,6 +4191,10 @@ type ReadJobsBody = {
   readonly wait?: boolean | null | undefined;
   /** Of the wait, in milliseconds. */
   readonly timeout?: number | null | undefined;
+  /** A random name. This node keeps the open jobs under it, and returns each end once. */
+  readonly subscription?: string | null | undefined;
+  /** In every request of a subscription after its first. `ids` then adds jobs. */
+  readonly resume?: boolean | null | undefined;
 };
 
 type JobProgressBody = {

@@ -168,11 +168,14 @@ interface PollBody {
   readonly entries?: readonly unknown[];
   readonly jobs?: readonly unknown[];
   readonly missing?: readonly unknown[];
+  readonly results?: readonly unknown[];
+  readonly unknownSubscription?: boolean;
 }
 
 function hasNews(body: unknown): boolean {
   if (body === undefined) return false;
-  const { messages, entries, jobs, missing, caughtUp } = body as PollBody;
-  if (caughtUp === false) return true;
+  const { messages, entries, jobs, missing, caughtUp, results, unknownSubscription } =
+    body as PollBody;
+  if (caughtUp === false || unknownSubscription || results?.length) return true;
   return (messages ?? entries ?? jobs)?.length !== 0 || (missing?.length ?? 0) > 0;
 }

@@ -77,7 +77,10 @@ export interface Request {
   /** Of a leasing pop: its tries whose response was lost, which the broker then releases. Read at each attempt. */
   readonly lostCount?: () => number;
   readonly affinityKey?: string;
+  /** Requests with the same key rely on the state of one node, and so try to reach the same. */
+  readonly stickyKey?: string;
   readonly signal?: AbortSignal | undefined;
+  readonly onFailedAttempt?: () => void;
   /** Called for each attempt that failed and may have taken effect. */
   readonly onUnknownOutcome?: () => void;
 }
@@ -229,7 +232,7 @@ export class HttpClient {
     const firstLook = this.#sites?.beforeRequest();
     if (firstLook !== undefined) await firstLook;
     let nodes = this.#nodes;
-    let retries = new Retries(this.#settings, nodes, request.affinityKey);
+    let retries = new Retries(this.#settings, nodes, request);
     let switchEndsMs: number | undefined;
     let isInDoubt = false;
     let pauseMs: number | undefined = 0;
@@ -244,6 +247,7 @@ export class HttpClient {
         const error = caught as QueenError;
         const wasCut = this.longPolls.learnFrom(error, sentAtMs, request.longPollMs);
         if (wasCut && request.repeat === 'safe') return undefined as T;
+        request.onFailedAttempt?.();
         if (!error.outcomeKnown) request.onUnknownOutcome?.();
         isInDoubt ||= !error.outcomeKnown;
         const isOptional = request.isOptional === true;
@@ -269,7 +273,7 @@ export class HttpClient {
         if (isFinal) pauseMs = undefined;
         else if (nodes !== this.#nodes && hasNodeFailed) {
           nodes = this.#nodes;
-          retries = new Retries(this.#settings, nodes, request.affinityKey);
+          retries = new Retries(this.#settings, nodes, request);
           pauseMs = 0;
         } else pauseMs = isSwitching ? LOOK_MS : retries.next(error);
         // The caller repeats an optional request in its basic form.
@@ -334,6 +338,7 @@ export class HttpClient {
       body,
       isStreamed,
       wantsBytes,
+      isSticky: request.stickyKey !== undefined,
     });
     if (response.status === 401) this.#keptToken.drop(token);
     if (response.status < 200 || response.status > 299) throw responseError(response);

@@ -6,19 +6,19 @@ import { invalidArgument } from '../errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import type { Transport, TransportResponse } from './transport.ts';
 
-/** Creates the transport, with one connection pool per node. */
+/** Creates the transport, with two connection pools per node: the second is for sticky requests. */
 export function nodeTransport(settings: Settings): Transport {
   const { hostHeader, ca, connectTimeoutMillis } = settings;
   const urls = [...settings.urls, ...settings.standbyUrls];
   // As with curl, an intermediate certificate is enough: cert-manager's `ca.crt` often is one.
   const trust = ca === null ? {} : { ca: readAuthorities(ca), allowPartialTrustChain: true };
-  const pools = new Map(
-    urls.map((url) => [url, new ConnectionPool(new URL(url), trust, connectTimeoutMillis)]),
-  );
+  const poolOf = (url: string): ConnectionPool =>
+    new ConnectionPool(new URL(url), trust, connectTimeoutMillis);
+  const pools = new Map(urls.map((url) => [url, [poolOf(url), poolOf(url)]]));
   return {
-    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes }) {
+    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes, isSticky }) {
       if (hostHeader !== null) headers['host'] = hostHeader;
-      const request = pools.get(baseUrl)!.request(method, path, headers);
+      const request = pools.get(baseUrl)![isSticky ? 1 : 0]!.request(method, path, headers);
       const response = new Promise<TransportResponse>((resolve, reject) => {
         request.on('error', reject);
         request.on('response', (incoming) => {
@@ -30,9 +30,9 @@ export function nodeTransport(settings: Settings): Transport {
       request.end(body);
       return { response, cancel: () => void request.destroy() };
     },
-    reconnect: (baseUrl) => pools.get(baseUrl)!.retire(),
+    reconnect: (baseUrl) => pools.get(baseUrl)!.forEach((pool) => pool.retire()),
     close() {
-      for (const pool of pools.values()) pool.close();
+      for (const pool of [...pools.values()].flat()) pool.close();
     },
   };
 }

@@ -27,10 +27,10 @@ export class Nodes {
   }
 
   /** Base URLs in the order to try them. Those that have failed come last. */
-  order(affinityKey: string | undefined): readonly string[] {
+  order(affinityKey: string | undefined, stickyKey?: string): readonly string[] {
     const { urls, timers, enableFailover, healthRetryAfterMillis } = this.#settings;
     if (urls.length === 1) return urls;
-    const first = this.#first(affinityKey) % urls.length;
+    const first = this.#first(affinityKey, stickyKey) % urls.length;
     const ordered = [...urls.slice(first), ...urls.slice(0, first)];
     if (this.#failures.size > 0) {
       for (const [url, failure] of this.#failures) {
@@ -77,9 +77,10 @@ export class Nodes {
     if (health === HEALTH.ready) this.markHealthy(url);
   }
 
-  #first(affinityKey: string | undefined): number {
+  #first(affinityKey: string | undefined, stickyKey: string | undefined): number {
     const strategy = this.#settings.loadBalancingStrategy;
     if (strategy === 'affinity' && affinityKey !== undefined) return hash(affinityKey);
+    if (strategy === 'round-robin' && stickyKey !== undefined) return hash(stickyKey);
     const position = this.#position;
     if (strategy === 'round-robin') this.#advance();
     return position;

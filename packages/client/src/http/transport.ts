@@ -13,6 +13,8 @@ export interface TransportRequest {
   readonly wantsBytes?: boolean | undefined;
   /** The body of a 200 response is returned as `stream`. */
   readonly isStreamed?: boolean | undefined;
+  /** It should use the connection of the last such request, which a load balancer has led to the same node. */
+  readonly isSticky?: boolean | undefined;
 }
 
 /** A body that is read as it arrives. */

@@ -89,6 +89,8 @@ export type WaitMark = AppendMark | LaneMark | { readonly nextIndex: number } | 
 export interface JobMark {
   readonly jobs: readonly number[];
   readonly anyChange?: boolean;
+  /** Is told the serial of every job that ends. The wait then ends only when the node replaces its state. */
+  readonly onEnded?: (serial: number) => void;
 }
 
 /** How long to wait. */

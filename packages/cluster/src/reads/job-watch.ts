@@ -11,16 +11,22 @@ type Waits = Map<number, Set<Wake>>;
 export class JobWatch {
   readonly #ends: Waits = new Map();
   readonly #changes: Waits = new Map();
+  readonly #listeners = new Map<Wake, (serial: number) => void>();
   /** Weak, because a state that was replaced must be freed. */
   readonly #followed = new WeakSet<Jobs>();
 
   get isEmpty(): boolean {
-    return this.#ends.size + this.#changes.size === 0;
+    return this.#ends.size + this.#changes.size + this.#listeners.size === 0;
   }
 
   /** Calls `wake` when the mark is reached, which may be at once. */
-  add(view: EngineView | undefined, { jobs: serials, anyChange }: JobMark, wake: Wake): void {
+  add(
+    view: EngineView | undefined,
+    { jobs: serials, anyChange, onEnded }: JobMark,
+    wake: Wake,
+  ): void {
     this.follow(view);
+    if (onEnded !== undefined) this.#listeners.set(wake, onEnded);
     const jobs = view?.state.feature(Jobs);
     if (!serials.every((serial) => jobs?.isPending(serial))) return wake();
     const waits = anyChange ? this.#changes : this.#ends;
@@ -29,6 +35,7 @@ export class JobWatch {
   }
 
   remove({ jobs: serials, anyChange }: JobMark, wake: Wake): void {
+    this.#listeners.delete(wake);
     const waits = anyChange ? this.#changes : this.#ends;
     for (const serial of serials) {
       const own = waits.get(serial);
@@ -41,7 +48,10 @@ export class JobWatch {
     const jobs = view?.state.feature(Jobs);
     if (jobs === undefined || this.#followed.has(jobs)) return;
     this.#followed.add(jobs);
-    jobs.onEnded = (serial) => wakeAll(this.#ends, serial);
+    jobs.onEnded = (serial) => {
+      wakeAll(this.#ends, serial);
+      for (const listener of this.#listeners.values()) listener(serial);
+    };
     jobs.onChanged = (serial, parent) => {
       if (this.#changes.size === 0) return;
       wakeAll(this.#changes, serial);
@@ -49,6 +59,7 @@ export class JobWatch {
     };
     for (const waits of [this.#ends, this.#changes])
       for (const serial of waits.keys()) wakeAll(waits, serial);
+    for (const wake of this.#listeners.keys()) wake();
   }
 }
 

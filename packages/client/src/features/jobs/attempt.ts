@@ -15,11 +15,10 @@ import type { ResponseOf } from '../../http/routes.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
 import type { Jobs } from './jobs.ts';
 import { NO_RESULT, runningJobs } from './own-acks.ts';
-import { isOpen, jobCancelled } from './status.ts';
+import { isOpen, jobCancelled, JOBS_MAX } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
 import { StepEnd } from './step.ts';
 import { isLongResult, memberOf, refusedResult } from './values.ts';
-import { JOBS_MAX } from './waits.ts';
 
 /** Producers cannot write headers with this prefix. A link copies the first, and adds the second. */
 const DEPENDENCIES_HEADER = 'queen-job-dependencies';

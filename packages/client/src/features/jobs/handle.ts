@@ -5,8 +5,8 @@ import { invalidArgument, QueenError } from '../../errors.ts';
 import { aborted } from '../../http/http-client.ts';
 import { durationMs, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { isOpen, jobNotFound } from './status.ts';
-import type { JobStatus } from './status.ts';
-import type { Waiter } from './waits.ts';
+import type { JobEnd, JobStatus } from './status.ts';
+import type { Waiter } from './subscription.ts';
 
 const ID_LENGTH_MAX = 128;
 
@@ -62,7 +62,7 @@ export class JobHandle<Result = unknown> {
     const ms = typeof timeout === 'string' ? Math.ceil(durationMs('timeout', timeout)) : timeout;
     if (ms !== undefined) wholeNumber('timeout', ms, 1);
     if (signal?.aborted) throw aborted(signal);
-    const status = await new Promise<JobStatus>((resolve, reject) =>
+    const status = await new Promise<JobEnd>((resolve, reject) =>
       this.#wait({ resolve, reject }, ms, signal),
     );
     const { state, error } = status;
@@ -121,7 +121,8 @@ export class JobHandle<Result = unknown> {
       end();
       waiter.reject(error);
     };
-    const resolve = (status: JobStatus): void => {
+    const resolve = (status: JobEnd): void => {
+      endWait = undefined;
       if (isOver) return;
       if (status.unreadable) return void this.#readAlone().then(resolve, reject);
       // It was retried before it was read alone.

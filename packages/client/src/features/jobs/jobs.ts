@@ -9,10 +9,10 @@ import { api } from '../../http/paths.ts';
 import type { BodyOf, CallArguments, ResponseOf, Route } from '../../http/routes.ts';
 import { callScope, scopedSender } from '../../platform/isolation.ts';
 import type { Sender } from '../../platform/isolation.ts';
-import { responseParser } from './status.ts';
-import type { JobStatus } from './status.ts';
-import { JOBS_MAX, Waits } from './waits.ts';
-import type { Found, Waiter } from './waits.ts';
+import { JOBS_MAX, responseParser } from './status.ts';
+import type { Found, JobStatus } from './status.ts';
+import { Subscription } from './subscription.ts';
+import type { Waiter } from './subscription.ts';
 
 /** A stored job. `created` is false if its `transactionId` or `key` named an earlier one. */
 export interface Submitted {
@@ -31,7 +31,7 @@ export class Jobs {
   readonly #parseJson: (text: string) => unknown;
   readonly #submits: Sender<Entry<SubmitResult>>;
   readonly #reads: Sender<Entry<JobStatus | undefined>>;
-  #latest: { readonly scope: string; readonly waits: Waits } | undefined;
+  #latest: { readonly scope: string; readonly subscriptions: Subscription[] } | undefined;
   #submitBytes = 0;
 
   constructor(connection: Connection) {
@@ -84,12 +84,15 @@ export class Jobs {
   /** Tells `waiter` of the end of a job. Returns a function that gives the wait up. */
   wait(id: string, waiter: Waiter): () => void {
     const scope = callScope();
-    if (this.#latest?.scope !== scope)
-      this.#latest = {
-        scope,
-        waits: new Waits(this.#connection, (body, request) => this.#find(body, request)),
-      };
-    return this.#latest.waits.add(id, waiter);
+    if (this.#latest?.scope !== scope) this.#latest = { scope, subscriptions: [] };
+    const { subscriptions } = this.#latest;
+    let own = subscriptions.find((it) => it.hasRoomFor(id));
+    if (own === undefined) {
+      own = new Subscription(this.#connection, this.#find.bind(this));
+      subscriptions.push(own);
+    }
+    own.add(id, waiter);
+    return () => own.remove(id, waiter);
   }
 
   /** Resolves when every submit so far has its result. */

@@ -4,9 +4,8 @@ import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument } from '../../errors.ts';
 import type { Query } from '../../http/paths.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
-import { JOB_STATES, isOpen } from './status.ts';
+import { JOB_STATES, JOBS_MAX, isOpen } from './status.ts';
 import type { JobCounts, JobState, JobStatus } from './status.ts';
-import { JOBS_MAX } from './waits.ts';
 
 /** Which jobs to list, count or remove. */
 export interface JobFilter {

@@ -3,8 +3,12 @@
 import type { JobFields } from '../../admin/responses.ts';
 import type { Connection } from '../../core/connection.ts';
 import { QueenError } from '../../errors.ts';
+import type { ResponseOf } from '../../http/routes.ts';
 import { isBuiltIn, mayHaveLargeInteger } from '../../input/exact-json.ts';
 import { parsePayloadsWith } from '../../input/json-source.ts';
+
+/** The broker's limit for the jobs of one request. */
+export const JOBS_MAX = 1000;
 
 /** The members of a response that hold the application's JSON. */
 const VALUE_NAME = /^"(?:progress|results?|payload|stepState)"$/;
@@ -34,6 +38,14 @@ export interface JobStatus<Result = unknown> extends JobFields {
   /** What the handler returned. */
   readonly result?: Result | undefined;
 }
+
+/** The end of a job. One that is completed may come with nothing but its result. */
+export type JobEnd = Pick<JobStatus, 'state' | 'result' | 'error' | 'resultLost' | 'unreadable'>;
+
+/** The response to a read. */
+export type Found = Omit<ResponseOf<'POST /api/v1/jobs/read'>, 'jobs'> & {
+  readonly jobs: readonly JobStatus[];
+};
 
 /** Jobs by state. `leaseExpired` is a part of `running`. */
 export type JobCounts = Record<JobState, number> & { leaseExpired?: number };

@@ -5,10 +5,10 @@ import type { Connection } from '../../core/connection.ts';
 import { invalidArgument, messageOf } from '../../errors.ts';
 import { knownKeys, nonEmpty } from '../../input/arguments.ts';
 import { encodePayload } from '../../produce/items.ts';
+import { JOBS_MAX } from './status.ts';
 import type { JobState } from './status.ts';
 import { encodeJob } from './encode.ts';
 import type { SubmitOptions } from './encode.ts';
-import { JOBS_MAX } from './waits.ts';
 
 /** A job for `waitFor()`. Without a `priority`, it has that of its parent. */
 export interface Child extends SubmitOptions {

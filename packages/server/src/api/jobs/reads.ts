@@ -1,5 +1,6 @@
 // Waits for jobs, and reads the results that a job gets from others.
 
+import type { CancelSignal } from '@queen-ts/cluster';
 import { openJobError, openSecretBytes, readDependencies, readJobsById } from '@queen-ts/engine';
 import type { AwaitedJob, FoundJobs } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
@@ -18,7 +19,13 @@ import { partOf } from './render.ts';
 export const JOB_WAIT_MS = { default: 30_000, max: 600_000 };
 
 /** When to look again at a record that the leader has yet to adopt after an upgrade. */
-const UNADOPTED_WAIT_US = 250_000;
+export const UNADOPTED_WAIT_US = 250_000;
+
+/** Aborts when the client has left. */
+export function signalOf(exchange: Exchange): CancelSignal {
+  const outgoing = exchange.env?.outgoing;
+  return outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
+}
 
 /** Resolves with the jobs that have ended or are missing, once there is one or the time is over. */
 export async function awaitEnd(
@@ -28,8 +35,7 @@ export async function awaitEnd(
   timeoutMs = JOB_WAIT_MS.default,
 ): Promise<FoundJobs> {
   const { broker, clock, caller } = edge;
-  const outgoing = exchange.env?.outgoing;
-  const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
+  const signal = signalOf(exchange);
   const endUs = clock.monotonicUs() + Math.min(timeoutMs, JOB_WAIT_MS.max) * 1000;
   for (let from: 'leader' | 'node' = 'leader'; ; from = 'node') {
     const found = await readState(edge, (view) => readJobsById(view, ids, true), from);

@@ -1,7 +1,7 @@
 // Renders jobs. Progress, results and payloads keep the bytes that were sent.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { JobMessage, JobView } from '@queen-ts/engine';
+import type { FoundJobs, JobMessage, JobView } from '@queen-ts/engine';
 import { openJobError, openSecretBytes } from '@queen-ts/engine';
 import { BrokerError, headersOf, openPayload } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
@@ -87,13 +87,51 @@ function listedJson(edge: Edge, view: JobView): JsonParts {
   }
 }
 
-/** Responds with `jobs`, and the members of `rest`. */
-export function jobsResponse(edge: Edge, jobs: readonly JobView[], rest: object): Response {
+/** Responds with `jobs`, and the members of `rest`. `parts` is the start of the object. */
+export function jobsResponse(
+  edge: Edge,
+  jobs: readonly JobView[],
+  rest: object,
+  parts: (string | Uint8Array)[] = ['{'],
+): Response {
   const members = JSON.stringify(rest).slice(1, -1);
-  const parts: (string | Uint8Array)[] = ['{"jobs":['];
+  parts.push('"jobs":[');
   for (const [i, it] of jobs.entries()) parts.push(i === 0 ? '' : ',', ...listedJson(edge, it));
   parts.push(`]${members && ','}${members}}`);
   return jsonOfParts(parts);
+}
+
+/** Responds with the ends of a subscription. A completed job has only its id and its result. */
+export function endsResponse(
+  edge: Edge,
+  { jobs, missing }: Pick<FoundJobs, 'jobs' | 'missing'>,
+): Response {
+  const parts: (string | Uint8Array)[] = ['{"results":['];
+  const others: JobView[] = [];
+  for (const view of jobs) {
+    const { job } = view;
+    const result = job.state === 'completed' && !view.resultLost && resultOf(edge, view);
+    if (result === false) {
+      others.push(view);
+      continue;
+    }
+    // An id needs no escapes.
+    const head = `${parts.length > 1 ? ',' : ''}["${job.id}"`;
+    if (result === undefined) parts.push(`${head}]`);
+    else parts.push(`${head},`, partOf(result), ']');
+  }
+  parts.push('],');
+  return jobsResponse(edge, others, { missing }, parts);
+}
+
+/** False if this node cannot decrypt it. */
+function resultOf({ encryption }: Edge, { job }: JobView): Uint8Array | undefined | false {
+  try {
+    return openSecretBytes(job, 'result', encryption.opener);
+  } catch (error) {
+    if (error instanceof BrokerError) return false;
+    throw error;
+  }
 }
 
 function jsonOfParts(parts: JsonParts, status = 200): Response {

@@ -1,7 +1,7 @@
 // Routes that submit, read, list and change jobs.
 
 import { countJobsIn, readJob, readJobPage, readJobsById } from '@queen-ts/engine';
-import { JOB_STATES, QueryError } from '@queen-ts/protocol';
+import { BrokerError, JOB_STATES, QueryError } from '@queen-ts/protocol';
 import { KEY_ERRORS, STORE_ERRORS } from '../../http/operation.ts';
 import { verbatim } from '../../http/response/paced-json.ts';
 import { EVENT_STREAM } from '../../http/watch/event-source.ts';
@@ -10,8 +10,9 @@ import { readState, requireCapability, submitCommand } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 import { TOKEN_PARAMETER } from '../watch/stream.ts';
 import { awaitEnd, JOB_WAIT_MS, requireReadGrant, showResults } from './reads.ts';
-import { jobJson, jobsResponse } from './render.ts';
+import { endsResponse, jobJson, jobsResponse } from './render.ts';
 import * as schemas from './schemas.ts';
+import { awaitSubscribed } from './subscribed.ts';
 import { watchJob } from './watch.ts';
 import { currentJob, report, retryJob, submitJobs } from './writes.ts';
 const READ = { role: 'read-only', openTo: 'clients' } as const;
@@ -200,13 +201,26 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
         'Beyond 4 MiB, ids are in neither list: ask for them again.',
       ),
     },
-    errors: [...KEY_ERRORS, 'standby'],
-    body: takes(schemas.ReadJobsBody, { wait: { ids: [ID], wait: true } }),
+    errors: [...KEY_ERRORS, 'overloaded', 'standby'],
+    body: takes(schemas.ReadJobsBody, {
+      wait: { ids: [ID], wait: true },
+      subscribe: { ids: [ID], wait: true, subscription: LEASE_ID },
+    }),
     bodyBudget: 'brief',
     async handle({ edge, exchange, body }) {
+      const { subscription: name, resume, wait, timeout } = body;
+      if (typeof name === 'string') {
+        const timeoutMs = wait === true ? (timeout ?? undefined) : 0;
+        const asked = { name, resumes: resume === true, ids: body.ids, timeoutMs };
+        const ends = await awaitSubscribed(edge, exchange, asked);
+        if (ends !== undefined) return endsResponse(edge, ends);
+        return { jobs: [], missing: [], unknownSubscription: true };
+      }
+      if (resume === true)
+        throw new BrokerError('bad_body', 'resume needs a subscription: send its name');
       const ids = [...new Set(body.ids)];
-      const { jobs, missing } = await (body.wait === true
-        ? awaitEnd(edge, exchange, ids, body.timeout ?? undefined)
+      const { jobs, missing } = await (wait === true
+        ? awaitEnd(edge, exchange, ids, timeout ?? undefined)
         : readState(edge, (view) => readJobsById(view, ids, false), 'leader'));
       return jobsResponse(edge, jobs, { missing });
     },

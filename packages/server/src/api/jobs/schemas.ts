@@ -141,9 +141,30 @@ export const ReadJobsBody = z.object({
     .nullish()
     .describe('Waits until one has ended or is missing, and leaves out the open ones.'),
   timeout: z.int().min(0).nullish().describe('Of the wait, in milliseconds.'),
+  subscription: z
+    .string()
+    .min(1)
+    .max(64)
+    .nullish()
+    .describe('A random name. This node keeps the open jobs under it, and returns each end once.'),
+  resume: z
+    .boolean()
+    .nullish()
+    .describe('In every request of a subscription after its first. `ids` then adds jobs.'),
 });
 
-export const JobsById = z.object({ jobs: z.array(JobDetail), missing: z.array(z.string()) });
+export const JobsById = z.object({
+  jobs: z.array(JobDetail),
+  missing: z.array(z.string()),
+  results: z
+    .array(z.array(z.unknown()).min(1).max(2))
+    .optional()
+    .describe('With `subscription`: completed jobs as `[id, result]`, or as `[id]` without one.'),
+  unknownSubscription: z
+    .boolean()
+    .optional()
+    .describe('This node does not have the subscription. Start another with all open jobs.'),
+});
 
 export const JobList = z.object({
   jobs: z.array(JobDetail),

@@ -124,28 +124,33 @@ export interface FoundJobs {
   readonly missing: string[];
   /** The serials of the open jobs that were left out. A record of release 0.4.0 has 0 until it is adopted. */
   readonly open: number[];
+  /** How many of the ids were read before the response was full. */
+  readCount: number;
 }
 
-/** Reads jobs, as many as fit a response. */
+/** Reads jobs, as many as fit a response. `onOpen` is told of those that are left out, in place of `open`. */
 export function* readJobsById(
   view: EngineView,
   ids: readonly string[],
   onlyEnded: boolean,
+  onOpen?: (id: string, serial: number) => void,
 ): Read<FoundJobs> {
   const { scope } = view;
   const jobs = view.state.feature(Jobs);
-  const found: FoundJobs = { jobs: [], missing: [], open: [] };
+  const found: FoundJobs = { jobs: [], missing: [], open: [], readCount: 0 };
+  const leaveOut = onOpen ?? ((_, serial) => found.open.push(serial));
   let bytes = 0;
   for (const id of ids) {
     if (view.spend(JOB_READ_UNITS)) yield;
+    found.readCount += 1;
     const serial = scope.grants === undefined ? jobs.serialOf(scope.tenant, id) : 0;
     if (onlyEnded && serial !== 0 && jobs.isPending(serial)) {
-      found.open.push(serial);
+      leaveOut(id, serial);
       continue;
     }
     const job = serial === 0 ? visibleJob(scope, id) : jobs.get(serial);
     if (job === undefined) found.missing.push(id);
-    else if (onlyEnded && isPending(job)) found.open.push(job.serial);
+    else if (onlyEnded && isPending(job)) leaveOut(id, job.serial);
     else bytes += found.jobs[found.jobs.push(viewOfJob(view, job)) - 1]!.sizeBytes;
     if (bytes >= JOB_PAGE_BYTES) break;
   }
