@@ -315,7 +315,12 @@ export { LOCK_LIMITS, LOCKS_NAMESPACE } from './features/locks/feature.ts';
 export type { LockHolder, LockOp, LockResult } from './features/locks/feature.ts';
 export { parseLocks } from './features/locks/requests.ts';
 export { lockResultOf } from './features/locks/responses.ts';
-export { isDefaultPartition, POOL_LIMITS } from './features/pools/feature.ts';
+export {
+  defaultPartition,
+  isDefaultPartition,
+  isDefaultPartitionAt,
+  POOL_LIMITS,
+} from './features/pools/feature.ts';
 export type {
   KeyOverride,
   KeyUse,

@@ -212,3 +212,28 @@ test('the priority of a row reaches the broker, and is no header there', async (
   expect(popped.map(({ partition }) => partition)).toEqual(['high', 'job', 'sql', 'low', 'plain']);
   expect([popped[0]!.headers, popped[3]!.headers]).toEqual([{ a: 'b' }, popped[4]!.headers]);
 });
+
+test('a row with a priority and no partition passes Default, unless it names that', async () => {
+  const { relay, connect, left, queen } = await startOutbox(postgres);
+  const client = await connect();
+  const query = async (text: string, values?: unknown[]) => (await client.query(text, values)).rows;
+  await outbox.send({ query }, 'mails', 'named', { partition: 'Default', priority: 1 });
+  await outbox.submit({ query }, 'mails', 'named job', { partition: 'Default', priority: 1 });
+  await outbox.send({ query }, 'mails', 'sdk', { priority: 2, transactionId: 'once' });
+  await outbox.submit({ query }, 'mails', 'sdk job', { priority: 3 });
+  await query(`INSERT INTO queen_outbox.queen_outbox (queue, payload, headers, job, transaction_id) VALUES
+    ('mails', '"sql"', '{"queen-priority": 4}', NULL, 'a'),
+    ('mails', '"sql job"', NULL, '{"id": "j", "priority": 5}', 'b'),
+    ('mails', '"repeat"', '{"queen-priority": 6}', NULL, 'once')`);
+  await relay();
+  await left();
+  const popped = await queen.queue('mails').partitions(9).batch(9).pop();
+  expect(popped.map(({ data, partition }) => [data, partition])).toEqual([
+    ['sql job', 'Default.priority-5'],
+    ['sql', 'Default.priority-4'],
+    ['sdk job', 'Default.priority-3'],
+    ['sdk', 'Default.priority-2'],
+    ['named', 'Default'],
+    ['named job', 'Default'],
+  ]);
+});

@@ -1,7 +1,8 @@
 // A priority on a message that names no partition.
 
+import { PUSH_PART } from '@queen-ts/protocol';
 import { createTestFollower } from '@queen-ts/server/testing';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 const PRIORITY = { priority: 5 };
 
@@ -11,7 +12,9 @@ async function post(broker, path, body) {
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(body),
   });
-  expect(response.ok, await response.text()).toBe(true);
+  const text = await response.text();
+  expect(response.ok, text).toBe(true);
+  return JSON.parse(text);
 }
 
 const item = { queue: 'q', payload: 'urgent', ...PRIORITY };
@@ -81,3 +84,85 @@ test.each([false, true])(
     expect(runs).toEqual([0, 4]);
   },
 );
+
+describe('one transactionId with several priorities', () => {
+  const once = (priority, more) => ({
+    queue: 'q',
+    transactionId: 't',
+    payload: priority,
+    priority,
+    ...more,
+  });
+  const push = async (broker, items) =>
+    (await post(broker, 'push', { items })).map((it) => it.status);
+
+  async function stored(broker) {
+    await broker.clock.advance(5000);
+    const popped = await broker.client.queue('q').batch(20).partitions(20).wait(false).pop();
+    return popped.map(({ data }) => data);
+  }
+
+  test.each([
+    [0, 5, {}],
+    [5, 0, {}],
+    [5, 9, {}],
+    [5, 9, { delayMs: 1000 }],
+    [0, 9, { delayMs: 1000 }],
+  ])('is stored once, sent with %i and then %i and %j', async (first, second, delay) => {
+    await using broker = await createTestFollower();
+    // The queue is known to have no partition of a priority.
+    for (const transactionId of 'aa') await push(broker, [once(0, { transactionId })]);
+    await push(broker, [once(first, delay)]);
+    expect(await push(broker, [once(second), once(1, delay)])).toEqual(['duplicate', 'duplicate']);
+    const sent = await broker.client.queue('q').send(3, { transactionId: 't', priority: 3 });
+    expect(sent.status).toBe('duplicate');
+    expect((await stored(broker)).toSorted((a, b) => a - b)).toEqual([0, first]);
+  });
+
+  test('is stored once within a request, but again in a named partition or another queue', async () => {
+    await using broker = await createTestFollower();
+    const others = [once(1, { partition: 'Default.priority-x' }), once(2, { queue: 'other' })];
+    expect(await push(broker, [...others, once(5), once(0), once(9)])).toEqual([
+      ...['queued', 'queued', 'queued'],
+      ...['duplicate', 'duplicate'],
+    ]);
+    expect(await stored(broker)).toEqual([5, 1]);
+  });
+
+  test('is stored once in a push that is planned in parts', async () => {
+    await using broker = await createTestFollower();
+    const filler = Array.from({ length: PUSH_PART.GROUPS_MAX }, (_, i) => ({
+      queue: 'other',
+      partition: `p${i}`,
+      payload: 0,
+    }));
+    const statuses = await push(broker, [once(5), ...filler, once(9), once(9), once(0)]);
+    expect([statuses[0], ...statuses.slice(-3)]).toEqual(['queued', ...Array(3).fill('duplicate')]);
+    expect(await stored(broker)).toEqual([5]);
+  });
+
+  test('fires one timer', async () => {
+    await using broker = await createTestFollower();
+    for (const n of [1, 2])
+      await broker.client
+        .timer('q')
+        .key(`k${n}`)
+        .txn('t')
+        .delayMs(n)
+        .priority(n)
+        .payload(n)
+        .schedule();
+    expect(await stored(broker)).toEqual([1]);
+  });
+
+  test('names one job', async () => {
+    await using broker = await createTestFollower();
+    const ids = new Set();
+    for (const priority of [5, 0, 9])
+      ids.add(
+        (await broker.client.queue('q').submit(priority, { transactionId: 't', priority })).id,
+      );
+    expect(ids.size).toBe(1);
+    expect(await stored(broker)).toEqual([5]);
+  });
+});

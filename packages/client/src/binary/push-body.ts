@@ -6,6 +6,7 @@ import type { MessageHeaders } from '../input/headers.ts';
 import { mintId } from '../platform/ids.ts';
 import type { Compress } from '../platform/platform.ts';
 import type { Item } from '../produce/items.ts';
+import { partitionOf } from '../produce/items.ts';
 import { ByteSink } from './byte-sink.ts';
 
 const FLAG_TRANSACTION_IDS = 4;
@@ -85,7 +86,7 @@ function encode(
       const group = items.slice(start, end);
       start = end;
       sink.text(2, group[0]!.item.queue);
-      sink.text(2, group[0]!.item.partition);
+      sink.text(2, partitionOf(group[0]!.item));
       sink.integer(4, group.length);
       if (compress === undefined) writePlain(sink, group);
       else writePacked(sink, group, compress);
@@ -100,7 +101,7 @@ function encode(
 
 /** The form has no field for a delay, a condition or a priority. UTF-8 would replace a lone surrogate silently; in JSON the broker refuses it. */
 function fitsBinaryForm({ item }: EncodedItem): boolean {
-  const { queue, partition, transactionId, delay, expectedOffset, priority } = item;
+  const { queue, partition = '', transactionId, delay, expectedOffset, priority } = item;
   if (delay !== undefined || expectedOffset !== undefined || priority !== undefined) return false;
   return queue.isWellFormed() && partition.isWellFormed() && transactionId.isWellFormed();
 }
@@ -109,9 +110,9 @@ function fitsBinaryForm({ item }: EncodedItem): boolean {
 function groupEnds(items: readonly EncodedItem[]): number[] {
   const ends: number[] = [];
   for (let end = 1; end <= items.length; end += 1) {
-    const { queue, partition } = items[end - 1]!.item;
+    const { item } = items[end - 1]!;
     const next = items[end]?.item;
-    if (next?.queue !== queue || next.partition !== partition) ends.push(end);
+    if (next?.queue !== item.queue || partitionOf(next) !== partitionOf(item)) ends.push(end);
   }
   return ends;
 }

@@ -10,8 +10,7 @@ export function readPriority(value: unknown): number | undefined {
   throw invalidArgument(`priority must be a whole number from 0 to 9, not ${shown}`);
 }
 
-/** The partition of a message that names none, by the broker's rule. An expected offset is one of `Default`. */
-export function defaultPartition({ priority, expectedOffset }: Record<string, unknown>): string {
-  const own = (expectedOffset ?? undefined) === undefined ? readPriority(priority) : undefined;
-  return own === undefined ? 'Default' : `Default.priority-${own}`;
+/** The partition of a message that names none. */
+export function defaultPartition(priority: number | undefined): string {
+  return priority ? `Default.priority-${priority}` : 'Default';
 }

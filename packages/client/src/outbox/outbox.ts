@@ -6,7 +6,7 @@ import { invalidArgument, QueenError } from '../errors.ts';
 import { encodeJob } from '../features/jobs/encode.ts';
 import type { SubmitOptions } from '../features/jobs/encode.ts';
 import { durationMs, knownKeys, nonEmpty } from '../input/arguments.ts';
-import { readPriority } from '../input/priority.ts';
+import { defaultPartition, readPriority } from '../input/priority.ts';
 import { mintJobId } from '../platform/ids.ts';
 import { backoffMs, SYSTEM_TIMERS } from '../platform/time.ts';
 import { encodePayload, readItem } from '../produce/items.ts';
@@ -26,6 +26,7 @@ import {
   installationOf,
   isUpgraded,
   locate,
+  PARTITION_HEADER,
   PRIORITY_HEADER,
   schemaOf,
   tableNamed,
@@ -164,9 +165,9 @@ export class Outbox {
       const id = mintJobId();
       submitted.push({ id });
       const text = encodeJob({ id, queue, partition: undefined, group }, 'null', rest, undefined);
-      const { partition, ...fields } = JSON.parse(text) as { partition: string };
+      const { partition, ...fields } = JSON.parse(text) as { partition?: string };
       const job = { ...fields, queue: undefined, payload: undefined };
-      return this.#newRow({ queue, payload, partition, headers }, job);
+      return this.#newRow({ queue, payload, partition, headers, priority: row.priority }, job);
     });
     await insertRows(query, this.#table, rows);
     return Array.isArray(input[0]) ? submitted : submitted[0]!;
@@ -217,15 +218,22 @@ export class Outbox {
     { queue, priority: given, ...envelope }: OutboxRow<OutboxSendOptions>,
     job?: object,
   ): NewRow {
-    const item = readItem({ ...envelope, priority: given }, { queue, partition: undefined });
+    const item = readItem(envelope, { queue, partition: undefined });
     const {
       partition,
       transactionId,
       headers: own,
     } = withTraceContext(item, this.#telemetry?.activeHeaders());
     const priority = readPriority(given);
-    const headers = priority === undefined ? own : { ...own, [PRIORITY_HEADER]: String(priority) };
-    return { queue, partition, transactionId, headers, job, payload: encodePayload(item.payload) };
+    const mark = partition === 'Default' ? { [PARTITION_HEADER]: partition } : undefined;
+    return {
+      queue,
+      partition: partition ?? defaultPartition(priority),
+      transactionId,
+      headers: priority ? { ...own, ...mark, [PRIORITY_HEADER]: String(priority) } : own,
+      job,
+      payload: encodePayload(item.payload),
+    };
   }
 }
 

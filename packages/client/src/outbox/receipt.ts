@@ -7,7 +7,7 @@ import { QueenError } from '../errors.ts';
 import { api } from '../http/paths.ts';
 import { withMember } from '../input/json-text.ts';
 import type { Row, RowSet } from './store.ts';
-import { PRIORITY_HEADER } from './table.ts';
+import { PARTITION_HEADER, PRIORITY_HEADER } from './table.ts';
 
 const NAMESPACE = 'queen-outbox';
 
@@ -152,19 +152,28 @@ export function dependenciesOf({ dependencies }: Row): string[] {
   return dependencies?.split(',') ?? [];
 }
 
-/** Takes the priority out of a row's headers. An invalid one stays there, so the broker refuses the row. */
-function splitHeaders(column: string | null): { headers: string | null; priority?: number } {
-  if (!column?.includes(PRIORITY_HEADER)) return { headers: column };
-  const { [PRIORITY_HEADER]: priority, ...others } = JSON.parse(column) as Record<string, unknown>;
-  if (!/^"?\d"?$/.test(JSON.stringify(priority ?? null))) return { headers: column };
-  return { headers: JSON.stringify(others), priority: Number(priority) };
+/** Takes the priority and its mark out of a row's headers. An invalid one stays there, so the broker refuses the row. */
+function splitHeaders(column: string | null): {
+  headers: string | null;
+  priority?: number;
+  isNamed?: boolean;
+} {
+  if (!column?.includes('queen-')) return { headers: column };
+  const others = JSON.parse(column) as Record<string, unknown>;
+  const hasPriority = /^"?\d"?$/.test(JSON.stringify(others[PRIORITY_HEADER] ?? null));
+  const isNamed = others[PARTITION_HEADER] === 'Default';
+  if (!hasPriority && !isNamed) return { headers: column };
+  const priority = Number(others[PRIORITY_HEADER]);
+  if (hasPriority) delete others[PRIORITY_HEADER];
+  if (isNamed) delete others[PARTITION_HEADER];
+  return { headers: JSON.stringify(others), isNamed, ...(hasPriority && { priority }) };
 }
 
 function encode(
   { queue, partition, transactionId, payload, headers: column, job }: Row,
   mayFail: boolean,
 ): string {
-  const { headers, priority } = splitHeaders(column);
+  const { headers, priority, isNamed } = splitHeaders(column);
   const options =
     job === null ? undefined : (JSON.parse(job) as { id?: unknown; dependsOn?: unknown });
   // A job's own id tells a repeat already.
@@ -174,7 +183,8 @@ function encode(
     priority,
     ...options,
     queue,
-    partition,
+    // The broker chooses by the priority.
+    partition: partition === 'Default' && !isNamed ? undefined : partition,
   };
   return withMember(
     fields,

@@ -16,6 +16,8 @@ const SMALL_TABLE_BYTES = 4 << 20;
 
 /** Holds a message's priority in the column `headers`, so that tables of 0.5.0 need no migration. No real header has this prefix. */
 export const PRIORITY_HEADER = 'queen-priority';
+/** Marks a row with a priority that has named the partition `Default`, which is also the column's default. */
+export const PARTITION_HEADER = 'queen-partition';
 
 /** The names of one outbox. All but `name` are quoted and qualified for SQL. */
 export interface Table {

@@ -17,10 +17,11 @@ import { DELAY_KEYS, readDelay } from './delay.ts';
 import type { Delay } from './delay.ts';
 import type { PushEnvelope } from './push-types.ts';
 
-/** An item with every choice made. */
+/** An item that has been read. */
 export interface Item {
   readonly queue: string;
-  readonly partition: string;
+  /** Undefined if the caller has named none; see {@link partitionOf}. */
+  readonly partition: string | undefined;
   readonly payload: unknown;
   readonly transactionId: string;
   readonly isIdMinted: boolean;
@@ -99,6 +100,11 @@ export function withPlacement(item: Item, delay: Delay | undefined, options: Pus
   return delay === undefined ? item : { ...item, delay };
 }
 
+/** The partition of a message, by the broker's rule. An expected offset is one of `Default`. */
+export function partitionOf(item: Item): string {
+  return item.partition ?? defaultPartition(isConditional(item) ? undefined : item.priority);
+}
+
 /** Whether an item has an `expectedOffset`. */
 export function isConditional({ expectedOffset }: Item): boolean {
   return expectedOffset !== undefined;
@@ -115,7 +121,7 @@ export function readItem(input: unknown, destination: Destination): Item {
 /** A class, because V8 may allocate the objects of a literal in the old generation (ADR 0021). */
 class ReadItem implements Item {
   readonly queue: string;
-  readonly partition: string;
+  readonly partition: string | undefined;
   readonly payload: unknown;
   readonly transactionId: string;
   readonly isIdMinted: boolean;
@@ -129,9 +135,7 @@ class ReadItem implements Item {
     const { traceId } = fields;
     this.queue = destination.queue;
     this.partition =
-      partition === undefined
-        ? (destination.partition ?? (isEnvelope ? defaultPartition(fields) : 'Default'))
-        : identifier('partition', partition);
+      partition === undefined ? destination.partition : identifier('partition', partition);
     this.payload = isEnvelope ? fields['data' in fields ? 'data' : 'payload'] : fields;
     this.transactionId = id === '' ? mintId() : identifier('transactionId', id);
     this.isIdMinted = id === '';
@@ -157,7 +161,7 @@ export function encodePayload(payload: unknown): string {
 /** An item as JSON. `extra` is further members, each with a comma in front. */
 export function encodeItem(item: Item, payloadText: string, extra = ''): string {
   const queue = JSON.stringify(item.queue);
-  const partition = JSON.stringify(item.partition);
+  const partition = JSON.stringify(partitionOf(item));
   const id = item.isIdMinted ? `"${item.transactionId}"` : JSON.stringify(item.transactionId);
   const headers = item.headers === undefined ? '' : `,"headers":${JSON.stringify(item.headers)}`;
   const delay = item.delay === undefined ? '' : `,${JSON.stringify(item.delay).slice(1, -1)}`;
@@ -168,7 +172,8 @@ export function encodeItem(item: Item, payloadText: string, extra = ''): string 
 
 /** The length of {@link encodeItem}, apart from escapes in names. */
 export function encodedSize(item: Item, payloadText: string): number {
-  const { queue, partition, transactionId, headers } = item;
+  const { queue, transactionId, headers } = item;
+  const partition = partitionOf(item);
   const size =
     ITEM_FRAME_LENGTH + queue.length + partition.length + transactionId.length + payloadText.length;
   return headers === undefined ? size : size + `,"headers":${JSON.stringify(headers)}`.length;

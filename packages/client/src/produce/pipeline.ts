@@ -7,6 +7,7 @@
 import { deliver, isOverBatchLimit } from '../http/batcher.ts';
 import type { SendBatch } from '../http/batcher.ts';
 import type { Platform } from '../platform/platform.ts';
+import { partitionOf } from './items.ts';
 import type { PushEntry } from './push-call.ts';
 
 /** A request takes no new partitions beyond so many messages, or its share of all that wait: the next one can. */
@@ -132,14 +133,15 @@ export class PushPipeline {
 }
 
 function usesAny({ encoded }: PushEntry, sets: readonly ReadonlySet<string>[]): boolean {
-  for (const { item } of encoded) for (const set of sets) if (set.has(item.partition)) return true;
+  for (const { item } of encoded)
+    for (const set of sets) if (set.has(partitionOf(item))) return true;
   return false;
 }
 
 function isWithin({ encoded }: PushEntry, partitions: ReadonlySet<string>): boolean {
-  return encoded.every(({ item }) => partitions.has(item.partition));
+  return encoded.every(({ item }) => partitions.has(partitionOf(item)));
 }
 
 function addPartitions(partitions: Set<string>, { encoded }: PushEntry): void {
-  for (const { item } of encoded) partitions.add(item.partition);
+  for (const { item } of encoded) partitions.add(partitionOf(item));
 }

@@ -4,6 +4,7 @@ import type { EncodedItem } from '../binary/push-body.ts';
 import type { SendSpan } from '../core/telemetry.ts';
 import { ConflictError, QueenError } from '../errors.ts';
 import type { BatchEntry } from '../http/batcher.ts';
+import { partitionOf } from './items.ts';
 import type { Item } from './items.ts';
 import type { PushedItem, PushPromise, PushResult } from './push-types.ts';
 
@@ -114,7 +115,12 @@ export function refusalOf(
   if (failed < 0) return undefined;
   const refused = results.find(({ status }) => status === 'error');
   if (refused === undefined) {
-    const conflict = { ...items[failed]!, nextOffset: results[failed]!.nextOffset! };
+    const item = items[failed]!;
+    const conflict = {
+      ...item,
+      partition: partitionOf(item),
+      nextOffset: results[failed]!.nextOffset!,
+    };
     return new ConflictError(conflict, { status: 201, results });
   }
   const message = refused.error ?? 'the broker refused a message';
@@ -123,10 +129,11 @@ export function refusalOf(
 
 /** Items in the form that callbacks get. */
 export function pushedItems(items: readonly Item[], results?: readonly PushResult[]): PushedItem[] {
-  return items.map(({ queue, partition, payload, transactionId }, i) => {
+  return items.map((sent, i) => {
+    const { queue, payload, transactionId } = sent;
     const result = results?.[i];
     const error = result?.error;
-    const item = { queue, partition, payload, transactionId };
+    const item = { queue, partition: partitionOf(sent), payload, transactionId };
     return { ...item, ...(result && { result }), ...(error !== undefined && { error }) };
   });
 }

@@ -7,7 +7,7 @@ import { knownKeys, durationMs } from '../input/arguments.ts';
 import { JsonText } from '../input/json-text.ts';
 import { mintId } from '../platform/ids.ts';
 import { DELAY_KEYS, readDelay } from './delay.ts';
-import { readItem, withPlacement, withPriority } from './items.ts';
+import { partitionOf, readItem, withPlacement, withPriority } from './items.ts';
 import type { Destination, Item } from './items.ts';
 import type { PushSettings } from './producer.ts';
 import type { BufferedResult, PushResult, SendOptions } from './push-types.ts';
@@ -50,9 +50,8 @@ export function readSend(data: unknown, options: SendOptions, destination: Desti
   const delay = readDelay(
     duration === undefined ? options : { ...options, delayMs: durationMs('delay', duration) },
   );
-  const { priority, expectedOffset } = options;
-  const envelope = { data, partition, transactionId, headers, priority, expectedOffset };
-  return withPriority(withPlacement(readItem(envelope, destination), delay, options), priority);
+  const item = readItem({ data, partition, transactionId, headers }, destination);
+  return withPriority(withPlacement(item, delay, options), options.priority);
 }
 
 /** Gives a transaction's timer a delayed message, whose payload is `text`, under a new key. */
@@ -64,7 +63,7 @@ export function fillTimer<Timer extends TransactionTimer<unknown, unknown>>(
   if (item.delay === undefined || !('delayMs' in item.delay)) {
     throw invalidArgument('a message in a transaction takes a delay, not deliverAt');
   }
-  timer.key(mintId()).partition(item.partition).txn(item.transactionId).headers(item.headers);
+  timer.key(mintId()).partition(partitionOf(item)).txn(item.transactionId).headers(item.headers);
   timer.delayMs(item.delay.delayMs).priority(item.priority).payload(new JsonText(text));
   return timer;
 }

@@ -21,6 +21,14 @@ export function refuseNarrowed(state: State, command: Command): Refused | undefi
   return message === undefined ? undefined : { kind: 'refused', code: 'scope_denied', message };
 }
 
+/** Whether a caller may submit a job. */
+export function maySubmit(
+  narrowing: { readonly layers: Layers } | undefined,
+  job: JobItem,
+): boolean {
+  return narrowing === undefined || needsOfJob(job).every((it) => allows(narrowing.layers, it));
+}
+
 class Check {
   readonly #state: State;
   readonly #tenant: string;

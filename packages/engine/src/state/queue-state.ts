@@ -76,6 +76,8 @@ export class QueueState {
   jobCount = 0;
   /** The number of its rows in `Priorities`. Derived. */
   priorityCount = 0;
+  /** False only if it has no partition `Default.priority-N`. Derived. */
+  mayHavePriorityPartition = true;
   /**
    * Memory used by the queue and its groups, partitions, cursors and unsettled messages. Derived.
    */

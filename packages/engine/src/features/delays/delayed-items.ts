@@ -17,6 +17,7 @@ import {
 } from '@queen-ts/protocol';
 import type { Id128, PushCommand, Refused } from '@queen-ts/protocol';
 import { ENVELOPE_FIXED_BYTES_MAX } from '../../messaging/envelope/envelope.ts';
+import { dedupName } from '../../messaging/push/default-partitions.ts';
 import { PushPlan } from '../../messaging/push/push-plan.ts';
 import { missingKey, sealingOf } from '../../messaging/push/sealing.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../../messaging/queues/create.ts';
@@ -175,7 +176,7 @@ class HeldItems implements DelayedItems {
     }
     chargeWork(state, WORK.ROW);
     const { groupColumns, text, txnHashes } = this.#command;
-    const name = spanOf(text, groupColumns, group + PUSH_GROUP.NAME_START);
+    const name = dedupName(spanOf(text, groupColumns, group + PUSH_GROUP.NAME_START));
     const words = slab.words(ID_WORDS);
     // Hash the partition's name, with the transaction id's keyed hash as the key.
     const txnHash = txnHashes.subarray(position * ID_WORDS, (position + 1) * ID_WORDS);

@@ -2,6 +2,7 @@
 // its rows.
 
 import { assert } from '@queen-ts/base';
+import { isDefaultPartitionAt } from '@queen-ts/protocol';
 import type { PartitionDeleteEffect, PartitionPutEffect } from '@queen-ts/protocol';
 import { partitionRowByNumber, queueByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -32,6 +33,7 @@ export function applyPartitionPut(state: State, effect: PartitionPutEffect): voi
     createdUs: state.nowUs,
   });
   queue.partitions.set(ordinal, row);
+  if (isDefaultPartitionAt(name, 0, name.length)) queue.mayHavePriorityPartition = true;
   queue.addObjectBytes(OBJECT_BYTES.PARTITION + name.length);
 }
 

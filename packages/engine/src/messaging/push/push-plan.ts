@@ -6,6 +6,7 @@ import { assert } from '@queen-ts/base';
 import {
   ANY_OFFSET,
   ID_WORDS,
+  isDefaultPartitionAt,
   MINTED_TXN,
   PUSH_GROUP,
   PUSH_ITEM,
@@ -17,6 +18,7 @@ import type { DelayedItems, PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { PREFETCHED_IDS_MAX } from '../../tables/dedup-index.ts';
 import { NameColumns } from '../../tables/name-index.ts';
+import { defaultRows } from './default-partitions.ts';
 import { findLinked } from './link-keys.ts';
 import { findOriginal } from './originals.ts';
 
@@ -235,8 +237,9 @@ export class PushPlan {
       return;
     }
     const queue = this.queues[this.queuePosition];
-    const isDeduplicating =
-      queue !== undefined && this.row !== 0 && queue.dedupUs > 0 && this.command.madeBy !== 'route';
+    const remembers = queue !== undefined && queue.dedupUs > 0 && this.command.madeBy !== 'route';
+    const isDeduplicating = remembers && this.row !== 0;
+    const siblings = remembers ? this.#siblingRows(queue) : undefined;
     this.count = 0;
     for (let i = from; i < toExclusive; i += 1) {
       const position = order[i]!;
@@ -248,6 +251,7 @@ export class PushPlan {
       if (this.#links !== undefined && this.#settleOwnLink(position)) continue;
       const hasId = itemColumns[item + PUSH_ITEM.TXN_LENGTH] !== MINTED_TXN;
       if (isDeduplicating && hasId && this.#settleDuplicate(queue, position)) continue;
+      if (siblings !== undefined && hasId && this.#settleInSiblings(siblings, position)) continue;
       if (this.delayed && queue?.isReader !== true && this.delayed.takes(position, this.group))
         continue;
       this.survivors[this.count] = position;
@@ -295,7 +299,7 @@ export class PushPlan {
   }
 
   /** If the item is a duplicate, gives it the offset and id of its original and returns true. */
-  #settleDuplicate(queue: QueueState, position: number): boolean {
+  #settleDuplicate(queue: QueueState, position: number, row = this.row): boolean {
     const { state } = this.#context;
     const at = position * ID_WORDS;
     // This id stays if retention has removed the original.
@@ -305,7 +309,7 @@ export class PushPlan {
     const words = this.command.txnHashes;
     const offset =
       linkIds === undefined
-        ? findOriginal(state, queue, this.row, words, at, this.messageIds)
+        ? findOriginal(state, queue, row, words, at, this.messageIds)
         : findLinked(
             state,
             queue,
@@ -323,7 +327,24 @@ export class PushPlan {
     return true;
   }
 
-  /** The same for a link into the partition of its source or original. The index lacks minted ids, and those outside the window. */
+  /** The other partitions that share the transaction ids of the current group's, if there may be any. */
+  #siblingRows(queue: QueueState): number[] | undefined {
+    if (this.row !== 0 && !queue.mayHavePriorityPartition) return undefined;
+    const { groupColumns, text } = this.command;
+    const start = groupColumns[this.group + PUSH_GROUP.NAME_START]!;
+    return isDefaultPartitionAt(text, start, groupColumns[this.group + PUSH_GROUP.NAME_LENGTH]!)
+      ? defaultRows(this.#context.state, queue).filter((row) => row !== this.row)
+      : undefined;
+  }
+
+  /** As `#settleDuplicate`, for an original in one of those. A link is a duplicate only of the same message. */
+  #settleInSiblings(rows: readonly number[], position: number): boolean {
+    if (this.#links?.has(position) === true) return false;
+    const queue = this.queues[this.queuePosition]!;
+    return rows.some((row) => this.#settleDuplicate(queue, position, row));
+  }
+
+  /** Settles a link into the partition of its source or original. The index lacks minted ids, and those outside the window. */
   #settleOwnLink(position: number): boolean {
     const link = this.#links!.get(position);
     const stored = link?.original ?? link;

@@ -23,6 +23,8 @@ export interface JobItem extends SentMessage {
   readonly dependsOn: readonly string[];
   /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
   readonly missingDependency?: 'fail';
+  /** A child whose partition the leader may choose. */
+  readonly isUnplaced?: true;
   readonly ttlSeconds: number;
   readonly keepSeconds: number;
   readonly sealing: Sealing;

@@ -141,7 +141,11 @@ function readItems(array: JsonSource, context: TimersContext, name: string): Job
     if (sent?.moveTo(source.start) !== true) sent = SentObject.at(source, FIELDS);
     if (sent === undefined) throw bad(`${name}[${items.length}] must be an object`);
     try {
-      items.push(readItem(sent, context));
+      const item = readItem(sent, context);
+      // Other pipelines find a child by its transaction id, or merge into it, only in the same partition.
+      const isShared = item.transactionId !== undefined || item.followUp === true;
+      const isUnplaced = name === 'children' && !isShared && !textIn(sent, 'partition');
+      items.push(isUnplaced ? { ...item, isUnplaced } : item);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       throw new BrokerError(error.code, `${name}[${items.length}].${error.message}`);
@@ -156,7 +160,10 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   const queue = textIn(sent, 'queue');
   if (queue === undefined) throw bad('queue is missing: send the name of a queue');
   const priority = priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined);
-  const partition = textIn(sent, 'partition') ?? defaultPartition(priority);
+  const transactionId = keyIn(sent, 'transactionId');
+  // A repeat may have another priority, and finds its job only in the same partition.
+  const partition =
+    textIn(sent, 'partition') ?? defaultPartition(transactionId === undefined ? priority : 0);
   const group = textIn(sent, 'group');
   const tooLong = nameBudgetError({
     tenant: utf8Size(context.tenant),
@@ -178,7 +185,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     queue,
     partition,
     group,
-    transactionId: keyIn(sent, 'transactionId'),
+    transactionId,
     key: keyIn(sent, 'key'),
     ...followUpIn(sent, dependsOn),
     delayUs,

@@ -33,6 +33,18 @@ export function isDefaultPartition(name: string): boolean {
   return name === defaultPartition(Number(name.at(-1)) || 0);
 }
 
+/** The same for a name in UTF-8. */
+export function isDefaultPartitionAt(bytes: Uint8Array, start: number, length: number): boolean {
+  if (length !== DEFAULT_PARTITION.length && length !== FIRST_PRIORITY.length) return false;
+  const fixed = Math.min(length, FIRST_PRIORITY.length - 1);
+  for (let i = 0; i < fixed; i += 1)
+    if (bytes[start + i] !== FIRST_PRIORITY.charCodeAt(i)) return false;
+  const last = bytes[start + length - 1]! - FIRST_PRIORITY.charCodeAt(fixed);
+  return fixed === length || (last >= 0 && last < POOL_LIMITS.priorityMax);
+}
+
+const FIRST_PRIORITY = defaultPartition(1);
+
 /** Undefined means unlimited. */
 export interface PoolLimits {
   readonly concurrency?: number | undefined;

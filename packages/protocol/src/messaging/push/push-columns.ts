@@ -7,6 +7,7 @@ import type { HashKey } from '@queen-ts/base';
 import type { HeaderLimits } from '../../block/message-headers.ts';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../../commands/commands.ts';
 import type { Refused } from '../../commands/outcomes.ts';
+import { isDefaultPartitionAt } from '../../features/pools/feature.ts';
 import { NAME_ROW, NameTable } from '../../input/name-table.ts';
 import { nameBudgetError } from '../../input/names.ts';
 import { isOddName } from '../../input/odd-names.ts';
@@ -60,7 +61,7 @@ export class PushColumns {
   hashes = new Uint32Array(ITEMS_INITIAL * ID_WORDS);
   /** Group of each item. */
   groupOf = new Uint32Array(ITEMS_INITIAL);
-  /** Groups; the scope is the queue. */
+  /** Groups. The scope is the queue, and the owner is the first group with which it shares transaction ids. */
   readonly groups = new NameTable();
   /** Distinct queue names. */
   queues: string[] = [];
@@ -85,6 +86,8 @@ export class PushColumns {
 
   readonly #queueTable = new NameTable();
   readonly #repeats = new NameTable();
+  /** By queue: its first group with a default partition, or -1. */
+  readonly #firstDefaults: number[] = [];
 
   /** Forgets all items, keeps buffers of ordinary size. */
   clear(): void {
@@ -133,6 +136,7 @@ export class PushColumns {
     const queue = this.#intern(this.#queueTable, 0, length, hashKey);
     if (queue === this.queues.length) {
       this.queues.push(decodeText(this.text, start, start + length));
+      this.#firstDefaults[queue] = -1;
     }
     return queue;
   }
@@ -142,6 +146,10 @@ export class PushColumns {
     const groupCount = this.groups.count;
     const group = this.#intern(this.groups, queue, length, hashKey);
     if (group < groupCount) return group;
+    const isDefault = isDefaultPartitionAt(this.text, this.textSize - length, length);
+    if (isDefault && this.#firstDefaults[queue]! < 0) this.#firstDefaults[queue] = group;
+    const owner = isDefault ? this.#firstDefaults[queue]! : group;
+    this.groups.rows[group * NAME_ROW.WIDTH + NAME_ROW.OWNER] = owner;
     const error = nameBudgetError({
       tenant: tenantSize,
       queue: this.#queueTable.rows[queue * NAME_ROW.WIDTH + NAME_ROW.LENGTH]!,
@@ -186,7 +194,8 @@ export class PushColumns {
     hash128(hashKey, text, start, start + length, hashes, position * ID_WORDS);
     const hash = hashes[position * ID_WORDS]!;
     const repeats = this.#repeats;
-    const member = repeats.intern(this.groupOf[position]!, text, start, length, hash, position);
+    const scope = this.groups.rows[this.groupOf[position]! * NAME_ROW.WIDTH + NAME_ROW.OWNER]!;
+    const member = repeats.intern(scope, text, start, length, hash, position);
     const row = position * PUSH_ITEM.WIDTH;
     columns[row + PUSH_ITEM.TXN_START] = start;
     columns[row + PUSH_ITEM.TXN_LENGTH] = length;

@@ -100,7 +100,7 @@ function endOfPart(
   return groupCount;
 }
 
-/** The groups [from, toExclusive) as a push of their own. @param places gets each item's place in the part, by position */
+/** The groups [from, toExclusive) as a push of their own. @param places scratch, by position */
 function partOf(
   push: PushCommand,
   places: Uint32Array,
@@ -122,9 +122,9 @@ function partOf(
   const itemColumns = new Uint32Array(positions.length * PUSH_ITEM.WIDTH);
   const txnHashes = new Uint32Array(positions.length * ID_WORDS);
   const clientIds = push.clientIds && new Uint32Array(positions.length * ID_WORDS);
+  const firstOf = (position: number): number =>
+    push.itemColumns[position * PUSH_ITEM.WIDTH + PUSH_ITEM.FIRST_POSITION]!;
   for (const [i, position] of positions.entries()) {
-    // A repeat follows its first item in the same group, so that item has its place by then.
-    places[position] = i;
     const row = i * PUSH_ITEM.WIDTH;
     const old = position * PUSH_ITEM.WIDTH;
     itemColumns.set(push.itemColumns.subarray(old, old + PUSH_ITEM.WIDTH), row);
@@ -134,8 +134,10 @@ function partOf(
       takeSpan(itemColumns, row + PUSH_ITEM.TXN_START, push.text, text);
     }
     takeSpan(itemColumns, row + PUSH_ITEM.PAYLOAD_START, push.body, body);
-    itemColumns[row + PUSH_ITEM.FIRST_POSITION] =
-      places[itemColumns[row + PUSH_ITEM.FIRST_POSITION]!]!;
+    // An item with another priority may have its first in another part. Then the planner finds the duplicate.
+    const first = firstOf(position);
+    if (places[first]! >= i || firstOf(positions[places[first]!]!) !== first) places[first] = i;
+    itemColumns[row + PUSH_ITEM.FIRST_POSITION] = places[first]!;
   }
   const command: PushCommand = {
     kind: 'push',

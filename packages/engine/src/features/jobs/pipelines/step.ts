@@ -18,7 +18,7 @@ import { awaitedBy, hasFailed, link, storeList, unlink } from '../dependencies/l
 import type { Dependency } from '../dependencies/links.ts';
 import { retainedRow } from '../places.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, isOpenState, isSuspended, priorityOfJob } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { fitProgress } from '../records/room.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
@@ -26,6 +26,7 @@ import { lacksKeyFor, sealSecret } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { setSide, updateJob } from '../records/write.ts';
 import { prepareJobs } from '../submit/admit.ts';
+import { placeChildren } from './child-partitions.ts';
 import { refuseDeadlock } from './deadlock.ts';
 import { holdSuspended } from './suspension.ts';
 
@@ -47,8 +48,7 @@ export function planStep(
   const place = job.places.find((it) => it.queue === group?.queue.number && retainedRow(state, it));
   if (place === undefined) return repeatedStep(context, sent, job) ?? notHeld(job);
   if (lacksKeyFor(state, job)) return LEADER_LACKS_KEY;
-  const priority = priorityOfJob(job);
-  const items = sent.items.map((it) => ({ ...it, priority: it.priority ?? priority }));
+  const items = placeChildren(context, sent, job, group!);
   let command = { ...sent, items };
   const rank = rankOf(state.feature(Jobs), job);
   let submit = prepareJobs(context, command, undefined, rank);

@@ -1,0 +1,87 @@
+// Chooses the partition of each child that names none, so that a child which keeps failing holds up no other pipeline.
+
+import { utf8Size } from '@queen-ts/base';
+import type { JobItem, JobsCommand } from '@queen-ts/protocol';
+import {
+  defaultPartition,
+  jobTransactionId,
+  mintedJobId,
+  nameBudgetError,
+  SEALING,
+} from '@queen-ts/protocol';
+import { maySubmit } from '../../../messaging/refuse-narrowed.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { unpassedFrom } from '../../../state/pools/priorities.ts';
+import type { GroupState } from '../../../state/queue-state.ts';
+import { chargeWork } from '../../../state/work.ts';
+import { rowNamed } from '../places.ts';
+import { priorityOfJob } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { sealAgain } from '../records/secrets.ts';
+
+/** How many partitions the children of one partition's parents take in a queue, if those parents run side by side. */
+const PARTITIONS_MAX = 64;
+
+/**
+ * The children of a step, with their partitions and priorities. `group` runs `parent`. A child keeps the default
+ * partition if the better one would get the step refused.
+ */
+export function placeChildren(
+  context: PlanContext,
+  { items, idBase }: JobsCommand,
+  parent: Job,
+  group: GroupState,
+): JobItem[] {
+  const { state, scope } = context;
+  const hasRoom = !context.spent.partition && context.partitionRoom >= items.length;
+  const names = new Map<string, string | undefined>();
+  return items.map((sent, position) => {
+    const item = { ...sent, priority: sent.priority ?? priorityOfJob(parent) };
+    if (item.isUnplaced !== true) return item;
+    const { queue, payload, id = mintedJobId(idBase, position) } = item;
+    if (!names.has(queue)) names.set(queue, ownPartition(context, queue, parent, group));
+    const partition = names.get(queue) ?? defaultPartition(item.priority);
+    const isUsable =
+      partition !== item.partition &&
+      (hasRoom || rowNamed(state, scope.queueNamed(queue), partition) !== 0) &&
+      fitsNames(scope.tenant, { ...item, partition }) &&
+      maySubmit(scope.narrowing, { ...sent, partition });
+    if (!isUsable) return item;
+    if (item.sealing !== SEALING.SEALED) return { ...item, partition };
+    const txn = jobTransactionId(id, item.group);
+    const message = { id, transactionId: txn, payload, isEncrypted: true, isMinted: false };
+    const place = { tenant: scope.tenant, queue, partition };
+    const sealed = sealAgain(state, place, { ...message, partition: item.partition }, txn);
+    return sealed === undefined ? item : { ...item, partition, payload: sealed };
+  });
+}
+
+/**
+ * The name begins with the parent's, so it has the same pool key and grants, and is longer than that of any ancestor, so
+ * no child is behind one. Undefined for a queue that is read only in pop mode, where no message waits for another.
+ */
+function ownPartition(
+  { state, scope }: PlanContext,
+  name: string,
+  parent: Job,
+  { isPopMode }: GroupState,
+): string | undefined {
+  const queue = scope.queueNamed(name);
+  const groups = queue?.groups ?? [];
+  if (groups.length > 0 && groups.every((it) => it.isPopMode)) return undefined;
+  const base = `${parent.partition}/children`;
+  if (!isPopMode) return base;
+  for (let n = 0; n < PARTITIONS_MAX; n += 1) {
+    const row = rowNamed(state, queue, `${base}-${n}`);
+    chargeWork(state, 1 + groups.length);
+    const isPassedBy = (group: GroupState): boolean =>
+      unpassedFrom(state, group, row) >= state.partitions.tail.get(row);
+    if (row === 0 || (groups.length > 0 && groups.every(isPassedBy))) return `${base}-${n}`;
+  }
+  return `${base}-${parent.serial % PARTITIONS_MAX}`;
+}
+
+function fitsNames(tenant: string, { queue, partition, group = '' }: JobItem): boolean {
+  const sizes = { tenant: utf8Size(tenant), queue: utf8Size(queue), group: utf8Size(group) };
+  return nameBudgetError({ ...sizes, partition: utf8Size(partition) }) === undefined;
+}
