@@ -319,16 +319,10 @@ export {
   defaultPartition,
   isDefaultPartition,
   isDefaultPartitionAt,
-  POOL_LIMITS,
-} from './features/pools/feature.ts';
-export type {
-  KeyOverride,
-  KeyUse,
-  PoolDefinition,
-  PoolGroup,
-  PoolLimits,
-  SlotHolder,
-} from './features/pools/feature.ts';
+} from './features/pools/default-partition.ts';
+export { POOL_LIMITS } from './features/pools/feature.ts';
+export type { KeyOverride, KeyUse, SlotHolder } from './features/pools/feature.ts';
+export type { PoolDefinition, PoolGroup, PoolLimits } from './features/pools/feature.ts';
 export { KeyPattern, partitionsOfKey, patternProblem } from './features/pools/pattern.ts';
 export type {
   BatchResult,

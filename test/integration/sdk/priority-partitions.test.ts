@@ -123,8 +123,8 @@ describe('one transactionId with several priorities', () => {
     await using broker = await createTestFollower();
     const others = [once(1, { partition: 'Default.priority-x' }), once(2, { queue: 'other' })];
     expect(await push(broker, [...others, once(5), once(0), once(9)])).toEqual([
-      ...['queued', 'queued', 'queued'],
-      ...['duplicate', 'duplicate'],
+      ...Array(3).fill('queued'),
+      ...Array(2).fill('duplicate'),
     ]);
     expect(await stored(broker)).toEqual([5, 1]);
   });

@@ -20,7 +20,7 @@ import type { Findings } from '../../input/warning.ts';
 import { decodeText } from '../../json/bounds.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { KV_LIMITS } from '../kv/feature.ts';
-import { defaultPartition } from '../pools/feature.ts';
+import { defaultPartition } from '../pools/default-partition.ts';
 import { priorityOf } from '../pools/priority.ts';
 import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';

@@ -18,7 +18,7 @@ import { JsonScanner } from '../../json/scanner.ts';
 import { shown } from '../../json/shown.ts';
 import { stringAt } from '../../json/strings.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
-import { defaultPartition } from '../pools/feature.ts';
+import { defaultPartition } from '../pools/default-partition.ts';
 import { priorityOf } from '../pools/priority.ts';
 import { decodeBase64 } from './base64.ts';
 import type { ScheduleOperation, TimerAddress, TimerOperation, TimersCommand } from './feature.ts';

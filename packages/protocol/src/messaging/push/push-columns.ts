@@ -7,7 +7,7 @@ import type { HashKey } from '@queen-ts/base';
 import type { HeaderLimits } from '../../block/message-headers.ts';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../../commands/commands.ts';
 import type { Refused } from '../../commands/outcomes.ts';
-import { isDefaultPartitionAt } from '../../features/pools/feature.ts';
+import { isDefaultPartitionAt } from '../../features/pools/default-partition.ts';
 import { NAME_ROW, NameTable } from '../../input/name-table.ts';
 import { nameBudgetError } from '../../input/names.ts';
 import { isOddName } from '../../input/odd-names.ts';

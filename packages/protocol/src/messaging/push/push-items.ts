@@ -17,7 +17,7 @@ import { ItemConditions, readOffset } from './item-conditions.ts';
 import { ItemDelays } from './item-delays.ts';
 import { ItemHeaders } from './item-headers.ts';
 import { PushColumns, tooManyItems } from './push-columns.ts';
-import { defaultPartition } from '../../features/pools/feature.ts';
+import { defaultPartition } from '../../features/pools/default-partition.ts';
 import { readPriority } from '../../features/pools/priority.ts';
 import type { PushItemsContext } from './push-columns.ts';
 
