@@ -237,10 +237,9 @@ function checkStuck(view: EngineView, group: GroupState, counted: readonly Aged[
 
 function checkCursors(view: EngineView, group: GroupState, all: readonly Aged[]): void {
   const { cursors } = view.state;
-  // While a filtered group is being deleted, a pop can create a plain one of its name.
-  const listed = completed(readGroups(view, { queue: group.queue.name, group: group.name })).find(
-    ({ where }) => (where !== undefined) === group.queue.isHidden,
-  );
+  const rows = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
+  assert(rows.length <= 1, () => `${group.name} in ${group.queue.name} is listed twice`);
+  const [listed] = rows;
   const own = all.filter(({ row }) => cursors.find(row, group.number) !== 0);
   if (!isReading(group) && listed === undefined) return;
   const counted = sumOf(all);

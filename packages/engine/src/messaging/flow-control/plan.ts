@@ -5,7 +5,7 @@ import { NO_LIMITS, pauseEndUs } from '../../state/flow-controls.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
-import { ensureKnown, isCrowded, tooManyGroups } from '../groups/create.ts';
+import { ensureKnown, refuseGroup } from '../groups/create.ts';
 
 const US_PER_MS = 1000;
 
@@ -85,7 +85,8 @@ function setGroup(
   name: string,
   control: { readonly pause: Pause | undefined; readonly limits: GroupLimits },
 ): Result | Refused {
-  if (isCrowded(context, queue, name)) return tooManyGroups(context);
+  const noGroup = refuseGroup(context, queue, name);
+  if (noGroup !== undefined) return noGroup;
   const isNew = queue.groupByName(name) === undefined;
   const group = ensureKnown(context, queue, name).number;
   context.emit({ kind: 'groupControlSet', group, ...control });

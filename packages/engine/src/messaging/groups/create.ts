@@ -27,17 +27,30 @@ interface Start {
 const NEW_GROUP_BYTES = OBJECT_BYTES.GROUP + NAME_BUDGET_BYTES;
 
 /**
- * Whether `group` is new, and the queue or its tenant's quota has no room for it. A quota never refuses the first group
- * of a queue, so that a tenant can always consume its messages.
+ * Refuses a new group for which the queue or its tenant's quota has no room, or whose name is not free yet. A quota never
+ * refuses the first group of a queue, so that a tenant can always consume its messages.
  */
-export function isCrowded(context: PlanContext, queue: QueueState, group: string): boolean {
-  if (queue.groupByName(group) !== undefined) return false;
+export function refuseGroup(
+  context: PlanContext,
+  queue: QueueState,
+  group: string,
+): Refused | undefined {
+  const known = queue.groupByName(group);
+  const refusal = known?.isRegistered ? undefined : refuseBeingDeleted(queue, group);
+  if (known !== undefined || refusal !== undefined) return refusal;
   const count = queue.groups.length;
-  return (
+  const isCrowded =
     context.spent.group ||
     count >= context.limits.groupsMax ||
-    (count > 0 && context.quotas.isGrowthRefused(context, NEW_GROUP_BYTES))
-  );
+    (count > 0 && context.quotas.isGrowthRefused(context, NEW_GROUP_BYTES));
+  return isCrowded ? tooManyGroups(context) : undefined;
+}
+
+/** A filtered group keeps its name until the last step of its deletion. */
+export function refuseBeingDeleted(queue: QueueState, group: string): Refused | undefined {
+  if (queue.retiredQueueOf(group)?.groupByName(group)?.isRegistered !== true) return undefined;
+  const message = 'the group is being deleted: retry, or repeat its deletion if that has failed';
+  return { kind: 'refused', code: 'retry', message };
 }
 
 /** The refusal of a request that would need another group. */

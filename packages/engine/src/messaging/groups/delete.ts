@@ -28,7 +28,7 @@ export function planDeleteGroup(
   const retiring = queue?.retiredQueueOf(name)?.groupByName(name);
   if (withRegistration && retiring?.isRegistered === true) {
     const step = deleteRows(context, command, retiring);
-    // A pop between two steps may have created a plain group of this name.
+    // Release 0.6.0 let a pop between two steps create a plain group of this name.
     return group?.isRegistered === true ? { ...step, next: step.next ?? 0 } : step;
   }
   if (group === undefined) return outcome(countedBefore, false, undefined);

@@ -19,7 +19,7 @@ import { forgetSkips } from '../delivery-notes/plan.ts';
 import { endFailurePause } from '../flow-control/failure-pauses.ts';
 import { forgetHandouts } from '../pop-mode/forget.ts';
 import type { RowBudget } from '../pop-mode/forget.ts';
-import { ensureKnown, isCrowded, tooManyGroups } from './create.ts';
+import { ensureKnown, refuseGroup } from './create.ts';
 
 type Target = SeekTarget | { readonly kind: 'offset'; readonly offset: number };
 
@@ -36,7 +36,8 @@ export function planSeek(context: PlanContext, command: SeekCommand): SeekOutcom
   const { state } = context;
   const queue = context.scope.queueNamed(command.queue, command.group);
   if (queue === undefined) return notFound();
-  if (isCrowded(context, queue, command.group)) return tooManyGroups(context);
+  const noGroup = refuseGroup(context, queue, command.group);
+  if (noGroup !== undefined) return noGroup;
   const { from, budget } = stepOf(context, command);
   const isPopMode = queue.groupByName(command.group)?.isPopMode === true;
   const ended = command.endedBefore ?? (isPopMode ? { revoked: 0, clearedSettled: 0 } : undefined);

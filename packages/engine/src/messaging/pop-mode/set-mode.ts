@@ -22,7 +22,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { IN_ORDER } from '../../state/queue-state.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { chargeWork, partitionsPerStep } from '../../state/work.ts';
-import { ensureKnown, isCrowded, tooManyGroups } from '../groups/create.ts';
+import { ensureKnown, refuseGroup } from '../groups/create.ts';
 import { NO_ATTEMPT, readCursor, released } from '../groups/cursor-row.ts';
 import type { RowBudget } from './forget.ts';
 import { readHandout, waiting } from './handout-row.ts';
@@ -85,7 +85,8 @@ export function planSetMode(
   }
   const result = change.drain === undefined ? 'done' : 'draining';
   if (command.isDryRun || change === before) return outcomeOf(result, '', change);
-  if (isCrowded(context, queue, command.group)) return tooManyGroups(context);
+  const noGroup = refuseGroup(context, queue, command.group);
+  if (noGroup !== undefined) return noGroup;
   const group = ensureKnown(context, queue, command.group);
   if (command.mode === CONSUMPTION.POP) ensureKey(context, command.secret);
   const isNow = command.mode !== before.mode && change.drain === undefined;

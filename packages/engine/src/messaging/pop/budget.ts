@@ -28,7 +28,7 @@ export function startClaiming({ limits }: PlanContext, command: PopCommand): Cla
     isConflating: false,
     isConflict: false,
     isForeign: false,
-    isCrowded: false,
+    noGroup: undefined,
     passedOver: [],
     limited: undefined,
     problem: undefined,

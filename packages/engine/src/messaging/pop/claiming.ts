@@ -1,6 +1,13 @@
 // The state of a pop while it is planned, and which messages of a partition it may see (wire contract §2.5).
 
-import type { Claim, EmptyReason, PopCommand, Rate, ScopedPause } from '@queen-ts/protocol';
+import type {
+  Claim,
+  EmptyReason,
+  PopCommand,
+  Refused,
+  Rate,
+  ScopedPause,
+} from '@queen-ts/protocol';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { deferUntil } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
@@ -30,8 +37,8 @@ export interface Claiming {
   isConflict: boolean;
   /** Whether it met messages that the receiving node cannot decrypt. */
   isForeign: boolean;
-  /** Whether it met a queue that has reached its limit of groups. */
-  isCrowded: boolean;
+  /** Why a queue that it met cannot get its group. */
+  noGroup: Refused | undefined;
   /** Partitions with messages that this pop could not take. They become ready again when it ends. */
   readonly passedOver: (readonly [group: GroupState, ordinal: number])[];
   /**

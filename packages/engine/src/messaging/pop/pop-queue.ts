@@ -6,7 +6,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { changingPools } from '../../state/pools/running.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { claimWithinLimits, holdOf, isPartitionWaiting } from '../flow-control/throttle.ts';
-import { ensureRegistered, isCrowded } from '../groups/create.ts';
+import { ensureRegistered, refuseGroup } from '../groups/create.ts';
 import { claimFlows } from '../pools/claim.ts';
 import { choosingMemberOf } from '../pools/members.ts';
 import { problemOf } from '../pop-mode/claim.ts';
@@ -41,8 +41,9 @@ export function admitGroup(
   queue: QueueState,
 ): GroupState | undefined {
   const { command } = claiming;
-  if (isCrowded(context, queue, command.group)) {
-    claiming.isCrowded = true;
+  const noGroup = refuseGroup(context, queue, command.group);
+  if (noGroup !== undefined) {
+    claiming.noGroup = noGroup;
     return undefined;
   }
   if (isUnfit(claiming, queue.groupByName(command.group))) return undefined;

@@ -12,13 +12,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { noteWorker } from '../delivery-notes/plan.ts';
 import { popLabels } from '../discovery/pop-labels.ts';
 import { claimWithinLimits } from '../flow-control/throttle.ts';
-import {
-  ensureKnown,
-  ensureRegistered,
-  isCrowded,
-  seedOfCall,
-  tooManyGroups,
-} from '../groups/create.ts';
+import { ensureKnown, ensureRegistered, refuseGroup, seedOfCall } from '../groups/create.ts';
 import { claimPinnedInPool } from '../pools/claim.ts';
 import { memberOf } from '../pools/members.ts';
 import { recallAttempt, receiptsOf } from '../pop-mode/recall.ts';
@@ -61,7 +55,7 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
     return { kind: 'refused', code: 'bad_request', message: claiming.problem };
   }
   if (claiming.isForeign && claiming.claims.length === 0) return foreignKey();
-  if (claiming.isCrowded && claiming.claims.length === 0) return tooManyGroups(context);
+  if (claiming.noGroup !== undefined && claiming.claims.length === 0) return claiming.noGroup;
   let outcome = withFilter(claiming.route, withAttempts(context.state, outcomeOf(claiming)));
   if (claiming.holdsSlots) outcome = { ...outcome, holdsSlots: true };
   const { pause } = claiming;
@@ -128,8 +122,9 @@ function popPartition(
     claiming.isConflating = command.conflation === true;
     return;
   }
-  if (isCrowded(context, queue, command.group)) {
-    claiming.isCrowded = true;
+  const noGroup = refuseGroup(context, queue, command.group);
+  if (noGroup !== undefined) {
+    claiming.noGroup = noGroup;
     return;
   }
   if (isUnfit(claiming, queue.groupByName(command.group))) return;

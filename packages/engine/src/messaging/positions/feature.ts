@@ -11,7 +11,12 @@ import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { namedBytes, OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
 import { partitionWork, subscriptionWork, WORK } from '../../state/work.ts';
-import { ensureRegistered, seedOfGroup, tooManyGroups } from '../groups/create.ts';
+import {
+  ensureRegistered,
+  refuseBeingDeleted,
+  seedOfGroup,
+  tooManyGroups,
+} from '../groups/create.ts';
 import { hasHandoutHistory, seekToOffset } from '../groups/seek.ts';
 
 /** Most pop mode hand-outs that one transaction may revoke. */
@@ -62,6 +67,9 @@ function preparePositions(
       return failed('bad_request', message);
     }
     const known = queue.groupByName(group);
+    const taken =
+      known?.isRegistered || offset === undefined ? undefined : refuseBeingDeleted(queue, group);
+    if (taken !== undefined) return taken;
     if (known === undefined && offset !== undefined) {
       const names = (newGroups.get(queue) ?? new Set<string>()).add(group);
       newGroups.set(queue, names);

@@ -1,6 +1,6 @@
 // What routes and the grants for filtered groups mean after a deletion.
 
-import { DEFAULT_TENANT, readWhere } from '@queen-ts/protocol';
+import { nextStep, DEFAULT_TENANT, readWhere } from '@queen-ts/protocol';
 import type { RouteChange } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { readRoute } from '../../inspect/routing/route-view.ts';
@@ -192,6 +192,38 @@ describe('a grant for a filtered group', () => {
       expect(pop()).toBe('allowed');
     },
   );
+
+  it('gets no plain group beside it while it is being deleted', () => {
+    const driver = new EngineDriver({ stepRowsMax: 1 });
+    driver.push(['x', 'y', 'z'].map((partition) => ({ queue: 'a', partition, data: 1 })));
+    driver.plan({ kind: 'setFilter', ...at, where: '[]', start: 'all' });
+    driver.cycle(() => driver.engine.planRoutes());
+    const [{ partitionNumber: partition, id, lease }] = driver.pop(at).messages;
+    driver.ack([{ partition, id, lease, status: 'dlq' }], 'g');
+    let step = nextStep(deleteGroup, driver.plan(deleteGroup));
+    const commands = () => [
+      popCommand(at, driver.mintId()),
+      popCommand({ ...at, partition: 'x' }, driver.mintId()),
+      {
+        kind: 'positions',
+        positions: [{ ...at, partition: 'x', offset: 0, subscriptionMode: 'all' }],
+      },
+    ];
+    const [pop, pinned, position] = commands();
+    const transaction = {
+      kind: 'transaction',
+      transactionId: driver.mintId(),
+      acks: [],
+      riders: [position],
+    };
+    expect([pop, pinned, transaction].map((it) => driver.plan(it).code)).toEqual([
+      'retry',
+      'retry',
+      'retry',
+    ]);
+    while (step !== undefined) step = nextStep(step, driver.plan(step));
+    expect(driver.plan(commands()[0]).kind).toBe('pop');
+  });
 
   it("does not open the copies of another group by their queue's name", () => {
     const { setFilter, pop } = setUp();

@@ -21,7 +21,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { currentRules, isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
-import { ensureRegistered, subscriptionStartUs } from '../groups/create.ts';
+import { ensureRegistered, refuseBeingDeleted, subscriptionStartUs } from '../groups/create.ts';
 import { implicitQueueId, refuseNewQueue } from '../queues/create.ts';
 import { hiddenOptions } from './inheritance.ts';
 import { planRouting } from './resume.ts';
@@ -154,11 +154,8 @@ export function refuseNewGroup(
   if (source === undefined) return undefined;
   const key = `${source.name}\u0001${group}`;
   const retired = source.retiredQueueOf(group);
-  if (retired?.groupByName(group)?.isRegistered === true)
-    return refused(
-      'retry',
-      'the group is being deleted: retry, or repeat its deletion if that has failed',
-    );
+  const taken = refuseBeingDeleted(source, group);
+  if (taken !== undefined) return taken;
   if (source.isHidden || state.tenants.queuesOf(source.tenant).get(key) !== retired)
     return refused(
       'bad_request',
