@@ -1,6 +1,6 @@
 // Steps and children over plain HTTP.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { GROUP, ackOf } from './over-http.ts';
 import { child, idsOf, scene } from './pipeline-scene.ts';
 
@@ -522,4 +522,26 @@ it('runs no next step when a new group gets a parent that was removed while it w
   await s.until('p a', 'removed cancelled');
   const again = await s.next();
   expect([again.jobId, await s.states('p')]).toEqual([undefined, 'removed']);
+});
+
+it('shows a pipeline as one attempt from its first step on, and queue mode as no group', async () => {
+  const s = await scene('ordered');
+  await s.submit({ id: 'p', group: undefined });
+  const next = () =>
+    vi.waitUntil(async () => (await s.get('/pop/queue/q?wait=false')).messages?.[0]);
+  let message = await next();
+  const { startedAt } = await s.job('p');
+  for (let step = 0; step < 3; step += 1) {
+    await s.clock.advance(1000);
+    await s.step(message, []);
+    message = await next();
+  }
+  await s.ack(message, { result: 1 });
+  const job = await s.job('p');
+  expect([job.state, job.attempts, job.startedAt, job.group]).toEqual([
+    'completed',
+    1,
+    startedAt,
+    undefined,
+  ]);
 });

@@ -54,6 +54,7 @@ test('one trace leads from a request through a push and a handler to the next qu
   expect([send.kind, process.kind]).toEqual([SpanKind.PRODUCER, SpanKind.CONSUMER]);
   expect(process.status.code).toBe(SpanStatusCode.UNSET);
   expect(process.attributes).toMatchObject({ 'messaging.destination.name': 'orders' });
+  expect(process.attributes).not.toHaveProperty(['messaging.consumer.group.name']);
   const [invoice] = await client.queue('invoices').pop();
   const traceparent = `00-${request.spanContext().traceId}-${idOf(next)}-01`;
   expect(invoice.headers).toEqual({ traceparent });

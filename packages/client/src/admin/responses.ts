@@ -2264,11 +2264,11 @@ export type JobFields = {
   readonly partition?: string | undefined;
   readonly group?: string | undefined;
   readonly key?: string | undefined;
-  /** Its deliveries, without those that were given back. */
+  /** Its deliveries, without those that were given back or have ended a step. */
   readonly attempts?: number | undefined;
   readonly submittedAt?: string | undefined;
   readonly updatedAt: string;
-  /** Its latest delivery. */
+  /** Its latest delivery, or for a pipeline that of its first step. */
   readonly startedAt?: string | undefined;
   readonly finishedAt?: string | undefined;
   /** The end of its delay. */

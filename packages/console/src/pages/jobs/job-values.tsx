@@ -81,8 +81,8 @@ export function Summary({ job }: Props): ReactNode {
         <Text>{error}</Text>
       </span>
     );
-  // Each step that has ended took one attempt.
-  if (state === 'waiting' && attempts > step)
+  // A pipeline is in its first attempt between its steps.
+  if (state === 'waiting' && attempts > Math.min(step, 1))
     return <span className="toned warning">Waits for attempt {attempts + 1}</span>;
   return result === undefined ? <Progress job={job} /> : <JsonPreview value={result} />;
 }

@@ -112,6 +112,13 @@ test('reports no growing lag for a queue that only Kafka groups read', () => {
   ]);
 });
 
+test('reports no growing lag for pipelines that wait for their children', () => {
+  const rates = { queues: [{ queue: 'orders', pending: 60, pendingChange: 60, lagSeconds: 60 }] };
+  expect(titlesFor({ lagSeconds: 60, lagWithoutParentsSeconds: 0 }, rates as QueueRates)).toEqual(
+    [],
+  );
+});
+
 test('reports a Kafka group with lag that has lost its members', () => {
   const dead = {
     group: 'dead',

@@ -244,13 +244,21 @@ function isLeftToKafka(
   return groups.length === total || groups.some((it) => it.lagSeconds < lagSeconds);
 }
 
+/** The largest lag of a queue's groups without pipelines that wait for their children. Undefined if it has none of those. */
+function lagWithoutParents(consumers: ConsumerList | undefined, queue: string): number | undefined {
+  const groups = consumers?.groups.filter((it) => it.queue === queue) ?? [];
+  return groups.some((it) => it.lagWithoutParentsSeconds !== undefined)
+    ? Math.max(...groups.map((it) => it.lagWithoutParentsSeconds ?? it.lagSeconds))
+    : undefined;
+}
+
 function growingLag({ rates, consumers }: Evidence): Finding[] {
   return (rates?.queues ?? [])
     .map((row) => ({
       queue: row.queue,
       pending: row.pending ?? 0,
       pendingChange: row.pendingChange ?? 0,
-      lagSeconds: row.lagSeconds ?? 0,
+      lagSeconds: lagWithoutParents(consumers, row.queue) ?? row.lagSeconds ?? 0,
     }))
     .filter(({ pendingChange, lagSeconds }) => pendingChange > 0 && lagSeconds >= LAG_SECONDS_MIN)
     .filter(({ queue, lagSeconds }) => !isLeftToKafka(consumers, queue, lagSeconds))

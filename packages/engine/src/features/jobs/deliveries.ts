@@ -37,7 +37,7 @@ export function startJobs(
         flags: job.flags & ~JOB_FLAG.KV_WORKER,
         attempts: job.attempts + 1,
         runner: at.group.number,
-        startedUs: state.nowUs,
+        startedUs: (job.step > 0 && job.startedUs) || state.nowUs,
         error: job.state === 'removed' ? undefined : job.error,
       });
       // A queue keeps its copies when its route is removed.

@@ -3,7 +3,7 @@
 import { decodeUtf8 } from '@queen-ts/base';
 import type { FoundJobs, JobMessage, JobView } from '@queen-ts/engine';
 import { openJobError, openSecretBytes } from '@queen-ts/engine';
-import { BrokerError, headersOf, openPayload } from '@queen-ts/protocol';
+import { BrokerError, headersOf, openPayload, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/response/responses.ts';
 
@@ -34,7 +34,7 @@ export function jobJson(
     message,
   }: JobView & { readonly message?: JobMessage | undefined },
 ): JsonParts {
-  const { id, state, queue, partition, group, key, attempts } = job;
+  const { id, state, queue, partition, key, step } = job;
   const time = (us: number): string | undefined => (us === 0 ? undefined : calendar.formatUs(us));
   const failure = openJobError(job, opener);
   const updatedAt = time(job.updatedUs);
@@ -43,9 +43,10 @@ export function jobJson(
     state,
     queue,
     partition,
-    group,
+    group: job.group === QUEUE_MODE_GROUP ? undefined : job.group,
     key,
-    attempts,
+    // A delivery that has ended a step belongs to the same attempt as the next one.
+    attempts: Math.max(job.attempts - step, Math.min(step, 1)),
     submittedAt: time(job.submittedUs),
     updatedAt,
     startedAt: time(job.startedUs),
@@ -55,7 +56,7 @@ export function jobJson(
     waitingFor,
     resultLost,
     leaseExpired,
-    step: job.step || undefined,
+    step: step || undefined,
     children,
     parent,
     parentStep: parent && job.parentStep,

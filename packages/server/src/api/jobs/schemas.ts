@@ -86,10 +86,14 @@ export const JobDetail = z
     partition: z.string(),
     group: z.string().optional(),
     key: z.string().optional(),
-    attempts: Count.describe('Its deliveries, without those that were given back.'),
+    attempts: Count.describe(
+      'Its deliveries, without those that were given back or have ended a step.',
+    ),
     submittedAt: Microseconds,
     updatedAt: Microseconds,
-    startedAt: Microseconds.optional().describe('Its latest delivery.'),
+    startedAt: Microseconds.optional().describe(
+      'Its latest delivery, or for a pipeline that of its first step.',
+    ),
     finishedAt: Microseconds.optional(),
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),

@@ -35,9 +35,11 @@ function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): 
   const cursorRow = cursors.find(at.row, at.group.number);
   if (cursorRow === 0) return;
   // A later lease only spans the job's offset. A conflated lease may start a microsecond after its delivery.
+  // A pipeline has the start of its first step.
   const holdsJob =
     isInLease(state, cursorRow, offset) &&
-    cursors.deliveries.leasedUs.get(cursorRow) <= job.startedUs + 1;
+    cursors.deliveries.leasedUs.get(cursorRow) <=
+      (job.step > 0 ? job.finishedUs : job.startedUs) + 1;
   if (holdsJob) context.emit(released(readCursor(state, cursorRow)));
   else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0)
     settleCancelled(context, at, offset);
