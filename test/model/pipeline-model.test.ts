@@ -228,21 +228,38 @@ class Run {
   }
 
   cancel(): void {
-    const open = this.#jobs.filter(isOpen);
-    if (open.length === 0) return;
-    const job = this.#dice.pick(open);
+    const jobs = this.#jobs.filter((it) => isOpen(it) || (this.#shares && it.hasFailedChild));
+    if (jobs.length === 0) return;
+    const job = this.#dice.pick(jobs);
     this.#plan({ kind: 'changeJob', id: job.id, action: 'cancel' });
     this.#cancel(job);
   }
 
+  /** A parent that has failed is given up, and keeps its state. */
   #cancel(job): void {
     if (isOpen(job)) this.#end(job, 'cancelled');
-    const isShared = (child) =>
-      child.isFound ||
-      (isOpen(child) && this.#jobs.some((it) => it.waits && it.blockers.includes(child)));
-    for (const it of this.#jobs) if (it.parent === job && !isShared(it)) this.#cancel(it);
-    for (const it of job.step > 0 ? job.needs : [])
-      if (isOpen(it) && it.parent.state === 'cancelled' && !isShared(it)) this.#cancel(it);
+    if (job.step === 0) return;
+    job.isGivenUp = job.state === 'cancelled' || job.hasFailedChild;
+    for (const it of this.#jobs.toReversed())
+      if (it.parent === job && !this.#isNeeded(it)) this.#cancel(it);
+    const hasOpenWork = (it) =>
+      isOpen(it) ||
+      (it.state === 'failed' && it.hasFailedChild && !it.isGivenUp && it.needs.some(isOpen));
+    for (const it of job.needs)
+      if (it.parent !== job && it.parent.isGivenUp && hasOpenWork(it) && !this.#isNeeded(it))
+        this.#cancel(it.parent);
+  }
+
+  /** By a submit, by another parent that waits or can be retried, or by a sibling that goes on. */
+  #isNeeded(child): boolean {
+    const needs = (it) =>
+      it.isHeld
+        ? isOpen(it) && it.parent === child.parent
+        : it.waits || (it.state === 'failed' && it.hasFailedChild && !it.isGivenUp);
+    const isShared = this.#jobs.some(
+      (it) => it !== child.parent && it.needs.includes(child) && needs(it),
+    );
+    return child.isFound || ((isOpen(child) || child.state === 'failed') && isShared);
   }
 
   retry(): void {
@@ -263,6 +280,7 @@ class Run {
       waits: job.hasFailedChild,
       isReached: false,
       hasFailedChild: false,
+      isGivenUp: false,
       stepMessage: undefined,
     });
     if (!job.isHeld) this.#enter(job, false);
@@ -273,7 +291,7 @@ class Run {
 
   #reopenDependents(job): void {
     for (const it of this.#jobs) {
-      const isCause = it.needs.includes(job) && (it.isHeld || it.hasFailedChild);
+      const isCause = it.needs.includes(job) && (it.isHeld || it.hasFailedChild) && !it.isGivenUp;
       if (isCause && !it.needs.some(hasFailed) && this.#reopen(it)) this.#reopenDependents(it);
     }
   }

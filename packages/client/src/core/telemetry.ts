@@ -1,7 +1,6 @@
 // Optional OpenTelemetry spans around pushes and handlers, joined through message headers. The
 // application hands in its `@opentelemetry/api`, so the SDK depends on nothing.
 
-import { groupName } from '../consume/acks.ts';
 import type { Message } from '../consume/message.ts';
 import { invalidArgument, messageOf, QueenError } from '../errors.ts';
 import { isHeaderName } from '../input/headers.ts';
@@ -119,7 +118,7 @@ export class Telemetry {
     const { id, partition, consumerGroup } = messages[0]!;
     const attributes = {
       ...attributesOf('process', queue, messages.length),
-      ...(groupName(consumerGroup) && { 'messaging.consumer.group.name': consumerGroup }),
+      ...(consumerGroup !== '__QUEUE_MODE__' && { 'messaging.consumer.group.name': consumerGroup }),
       'messaging.destination.partition.id': partition,
       ...(messages.length === 1 && { 'messaging.message.id': id }),
     };

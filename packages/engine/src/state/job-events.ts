@@ -61,6 +61,8 @@ export interface JobEvents {
    * record that uses the room up is included.
    */
   fittingEnd(at: GroupAt, from: number, toExclusive: number, room: { bytes: number }): number;
+  /** Where an ordered batch that starts at `from` must end, because a step may give the rest of it back. */
+  batchEnd(at: GroupAt, from: number): number;
   /** Call it after the effect of a lease, and before that of an `autoAck`. */
   delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): JobMarks;
   /** The marks of a claim that was delivered before. */

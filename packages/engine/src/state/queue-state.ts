@@ -295,6 +295,9 @@ export const IN_ORDER: Consumption = {
   drainTimedOutUs: undefined,
 };
 
+/** After this many resumed partitions, another one has a turn, so that endless pipelines starve nobody. */
+export const RESUMED_STREAK_MAX = 16;
+
 /** One group of one queue. */
 export class GroupState {
   readonly number: number;
@@ -316,6 +319,10 @@ export class GroupState {
   walkFrom = 0;
   /** The ready partitions that a pop has taken out of the ring, because their next message is in a segment. */
   cold: ColdSweep | undefined = undefined;
+  /** The ready partitions that go first, because a pipeline goes on there. Only the leader has any. */
+  resumed: ReadyRing | undefined = undefined;
+  /** How many of those have had a turn since another partition has. */
+  resumedStreak = 0;
   /** Its place in a pool, once that has been needed. Derived. */
   seat: PoolSeat | undefined = undefined;
   /** The discovery pops that cover the queue for this group. Derived. */
@@ -463,6 +470,12 @@ export class GroupState {
     this.notifyWatches();
   }
 
+  /** Call it after {@link offer}, for a partition whose pipeline goes on. Few pipelines are then open at once. */
+  offerFirst(ordinal: number): void {
+    if (this.seat?.isActive) this.seat.offerFirst(ordinal);
+    else if (this.isRegistered) (this.resumed ??= new ReadyRing()).push(ordinal);
+  }
+
   /** The number of partitions in {@link cold}. */
   get coldCount(): number {
     return this.cold?.partitions.size ?? 0;
@@ -471,6 +484,7 @@ export class GroupState {
   /** Forgets which partitions are ready. */
   clearReady(): void {
     this.ready.clear();
+    this.resumed = undefined;
     this.cold = undefined;
   }
 
@@ -556,6 +570,8 @@ export interface PoolSeat {
   /** The limit of the pool that holds partitions back, if one does. */
   readonly heldBy: EmptyReason | undefined;
   offer(ordinal: number): void;
+  /** Puts a ready partition ahead of the others with its key and priority. */
+  offerFirst(ordinal: number): void;
   /** Call it before the partition at `row` is removed. */
   forget(row: number): void;
   /** A lease or a hand-out in the partition at `row` has begun or ended. */

@@ -8,6 +8,7 @@ import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
 import { cancelJob, endLeases } from './cancellation/cancel.ts';
 import { CatchUp } from './catch-up.ts';
+import { giveUp } from './pipelines/abort.ts';
 import { groupsAt } from './places.ts';
 import {
   JOB_FLAG,
@@ -23,13 +24,7 @@ import type { Job } from './records/record.ts';
 import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
 import { lacksKeyFor } from './records/secrets.ts';
 import { isInLease } from './sweep.ts';
-import {
-  cancelDescendantsLater,
-  completionOf,
-  lacksResult,
-  storeProgress,
-  updateJob,
-} from './records/write.ts';
+import { completionOf, lacksResult, storeProgress, updateJob } from './records/write.ts';
 import { refuseResults } from './records/room.ts';
 
 type Change = CommandOf<'changeJob'>;
@@ -76,7 +71,7 @@ export function planChangeJob(
   if ('kind' in job) return job;
   if (action === 'cancel') {
     const ended = isOpenState(job.state) ? cancelJob(context, job) : job;
-    if (ended.state === 'failed' && ended.step > 0) cancelDescendantsLater(context, ended);
+    if (ended.state === 'failed') giveUp(context, ended);
     if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);
     return { kind: 'changeJob', state: ended.state };
   }

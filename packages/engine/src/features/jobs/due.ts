@@ -16,7 +16,8 @@ import {
   unlinkDependencies,
 } from './dependencies/links.ts';
 import { stepRepair, stepRetry } from './dependencies/repair.ts';
-import { advanceParent, stepAbort } from './pipelines/advance.ts';
+import { stepAbort } from './pipelines/abort.ts';
+import { advanceParent } from './pipelines/advance.ts';
 import { stepResume } from './pipelines/suspension.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';

@@ -33,6 +33,7 @@ import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/can
 import { isKeyTaken } from './catch-up.ts';
 import { hasLostChild } from './dependencies/lost-children.ts';
 import { marksOf, startJobs } from './deliveries.ts';
+import { BatchLimits } from './pipelines/batch-limits.ts';
 import { holdSuspended, unsuspendedEnd, wakeFailingParent } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
@@ -222,6 +223,10 @@ export class JobTracker implements JobEvents {
     return fittingEnd(this.#state, at.row, [from, toExclusive], room);
   }
 
+  batchEnd(at: GroupAt, from: number): number {
+    return this.#state.feature(BatchLimits).endOf(at, from);
+  }
+
   delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): JobMarks {
     return startJobs(this.#context, at, spans, autoAck);
   }
@@ -276,7 +281,7 @@ export class JobTracker implements JobEvents {
 
   allowsBatch(at: GroupAt): boolean {
     const state = this.#state;
-    if (isProvisional(state, at)) return false;
+    if (isProvisional(state, at) || state.feature(BatchLimits).has(at)) return false;
     if (this.#jobs.places.suspendedFrom(placeAt(state, at.row, 0))) return false;
     if (!this.#jobs.hasCancelled) return true;
     const isWithholding = this.#jobs.places.withheldFrom(placeAt(state, at.row, 0)) !== Infinity;

@@ -225,8 +225,7 @@ class PoolPop {
     if (this.#loading.deferBehindHigher(flow)) return;
     const isCold = isColdFor(this.#context.state, member.group, row);
     if (isCold && this.#loading.defer(flow, ordinal)) return;
-    member.take(flow, ordinal);
-    flows.set(flow, FLOW.POSITION, ordinal + 1);
+    member.takeNext(flow, ordinal);
     // In pop mode one partition could fill the whole batch, so the keys take it in parts.
     const isShared = member.group.isPopMode && member.order.size > 1;
     const part = isShared ? Math.ceil(claiming.messagesLeft / (2 * member.order.size)) : Infinity;

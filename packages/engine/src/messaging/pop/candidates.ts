@@ -2,12 +2,13 @@
 // partitions take turns, so that none starves another.
 
 import type { PlanContext } from '../../state/plan-context.ts';
+import { RESUMED_STREAK_MAX } from '../../state/queue-state.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork } from '../../state/work.ts';
 import { mayClaim } from './claim.ts';
 import type { Claiming } from './claiming.ts';
-import { deferCold, prefetchSweep } from './cold.ts';
+import { deferCold, isColdFor, prefetchSweep } from './cold.ts';
 
 /** The partitions that a walk examines at a time, while the ring is empty and while it is not. */
 const WALK_STEPS = { EMPTY: 64, BUSY: 4 } as const;
@@ -17,6 +18,8 @@ const DEFERRED_MAX = 4096;
 
 /** The partitions that one pop tries for one group. Each comes at most once, unless a claim makes it ready again. */
 export class Candidates {
+  /** Whether the partitions so far were resumed ones. Those come only at the start. */
+  isResumed = true;
   readonly #context: PlanContext;
   readonly #claiming: Claiming;
   readonly #group: GroupState;
@@ -24,11 +27,13 @@ export class Candidates {
   /** How many more partitions of the sweep are prefetched. */
   #prefetched = 0;
   #isLoading = false;
+  readonly #isOthersTurn: boolean;
 
   constructor(context: PlanContext, claiming: Claiming, group: GroupState) {
     this.#context = context;
     this.#claiming = claiming;
     this.#group = group;
+    this.#isOthersTurn = group.resumedStreak >= RESUMED_STREAK_MAX;
   }
 
   /** The next partition row. It is 0 if there is none, or if the pop has used up a budget or must wait for the disk. */
@@ -42,6 +47,9 @@ export class Candidates {
       group.soloOrdinal = -1;
       if (row !== 0) return row;
     }
+    const resumed = this.isResumed ? this.#takeResumed() : 0;
+    if (resumed !== 0) return resumed;
+    this.isResumed = false;
     for (;;) {
       if (group.walkFrom < partitions.end) claiming.scansLeft -= walk(state, group);
       if (!group.mayHaveWork) return 0;
@@ -53,9 +61,26 @@ export class Candidates {
       const row = isCold ? this.#takeCold() : this.#takeWarm();
       if (this.#isLoading) return cutPop(state, claiming, group);
       if (row === 0) continue;
+      group.resumedStreak = 0;
       if (group.cold !== undefined) group.cold.hasTurn = !isCold;
       return row;
     }
+  }
+
+  #takeResumed(): number {
+    const group = this.#group;
+    const { resumed } = group;
+    // A pop takes as many as it has room for, and the turn of the others comes with the next one.
+    if (resumed === undefined || this.#isOthersTurn) return 0;
+    const { state, letters } = this.#context;
+    if (state.blocks.waits.isStalled || !letters.hasRoom) return 0;
+    for (; resumed.size > 0 && this.#claiming.scansLeft > 0; this.#claiming.scansLeft -= 1) {
+      const row = group.queue.partitions.row(resumed.shift());
+      if (row === 0 || isColdFor(state, group, row)) continue;
+      group.resumedStreak += 1;
+      return row;
+    }
+    return 0;
   }
 
   #takeWarm(): number {

@@ -137,7 +137,9 @@ function claimOrdered(
   const from = group.conflation ? end - 1 : start;
   const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
   if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
-  const visible = Math.min(end, rest?.toExclusive ?? end, group.conflation ? end : freeTo);
+  const batchTo =
+    hasJobs && !group.conflation ? Math.min(freeTo, jobs.batchEnd(target, start)) : end;
+  const visible = Math.min(end, rest?.toExclusive ?? end, batchTo);
   return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible, hasGaps });
 }
 

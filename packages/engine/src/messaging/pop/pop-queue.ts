@@ -83,7 +83,14 @@ function claimReady(
   while (mayClaimMore(claiming)) {
     const row = candidates.next();
     if (row === 0) break;
-    const reason = claimRow(context, claiming, firsts, group, row);
+    // A resumed partition is in the ring too, so its cursor must show this claim at once.
+    const reason = claimRow(
+      context,
+      claiming,
+      candidates.isResumed ? undefined : firsts,
+      group,
+      row,
+    );
     if (reason !== undefined && reason !== 'empty') found = reason;
   }
   firsts.finish();
@@ -94,14 +101,14 @@ function claimReady(
 function claimRow(
   context: PlanContext,
   claiming: Claiming,
-  firsts: FirstDeliveries,
+  firsts: FirstDeliveries | undefined,
   group: GroupState,
   row: number,
 ): EmptyReason | undefined {
   const { blocks } = context.state;
   const { queue } = group;
   const readsBefore = blocks.reads;
-  const reason = firsts.claim(row, undefined)
+  const reason = firsts?.claim(row, undefined)
     ? undefined
     : claimPartition(context, claiming, { queue, group, row, seed: undefined });
   claiming.scansLeft -= (blocks.reads - readsBefore) * SCANS_PER_READ;

@@ -3,6 +3,7 @@
 import type { EmptyReason, KeyPattern } from '@queen-ts/protocol';
 import { SortedRows } from '../../tables/sorted-rows.ts';
 import { LoadWait } from '../cold-sweep.ts';
+import { RESUMED_STREAK_MAX } from '../queue-state.ts';
 import type { GroupState, PoolSeat } from '../queue-state.ts';
 import type { State } from '../state.ts';
 import { WORK, chargeWork } from '../work.ts';
@@ -64,6 +65,8 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   #unplacedFrom = 0;
   /** A flow takes its partitions in a circle by their ordinals, which is about the order of their segments. */
   readonly #ready = new ReadySet();
+  /** Those that go first in their flow. */
+  readonly #resumed = new ReadySet();
   /** Its flows that wait for their key, and the one that {@link someWaiting} returned last. */
   readonly #waiting = new SortedRows(1);
   #lastListed = 0;
@@ -152,6 +155,29 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
     if (row !== 0) this.#add(row, ordinal, this.unplacedCount === 0 && this.#hasRoomForFlow());
   }
 
+  offerFirst(ordinal: number): void {
+    const row = this.group.queue.partitions.row(ordinal);
+    const key = this.keyOf(row, false);
+    const flow = key && this.#findFlow(key, this.priorityOf(row));
+    const item = flow * ORDINALS + ordinal;
+    if (flow !== UNPLACED && this.#ready.ceiling(item) === item) this.#resumed.add(item);
+  }
+
+  /** Takes the partition that a flow has next, and moves its position. A resumed one leaves that as it is. */
+  takeNext(flow: number, ordinal: number): void {
+    const isResumed = this.#resumedOf(flow) === ordinal;
+    this.group.resumedStreak = isResumed ? this.group.resumedStreak + 1 : 0;
+    this.take(flow, ordinal);
+    if (!isResumed) this.pool.keys.flows.set(flow, FLOW.POSITION, ordinal + 1);
+  }
+
+  /** -1 if there is none, or the others have their turn. */
+  #resumedOf(flow: number): number {
+    if (this.#resumed.count === 0 || this.group.resumedStreak >= RESUMED_STREAK_MAX) return -1;
+    const found = this.#resumed.ceiling(flow * ORDINALS) - flow * ORDINALS;
+    return found < ORDINALS ? found : -1;
+  }
+
   /** Moves up to `count` partitions without a flow into one, until there is no room for another. */
   place(count: number): void {
     for (let left = count; left > 0 && this.unplacedCount > 0; left -= 1) {
@@ -237,8 +263,11 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
     return flow;
   }
 
-  /** The ordinal that a flow has next, from its position or from `from` on. It is -1 if the flow is empty. */
-  nextOf(flow: number, from = this.pool.keys.flows.get(flow, FLOW.POSITION)): number {
+  /** The ordinal that a flow has next, from its position or from `start` on. It is -1 if the flow is empty. */
+  nextOf(flow: number, start?: number): number {
+    const resumed = start === undefined ? this.#resumedOf(flow) : -1;
+    if (resumed >= 0) return resumed;
+    const from = start ?? this.pool.keys.flows.get(flow, FLOW.POSITION);
     const base = flow * ORDINALS;
     let found = this.#ready.ceiling(base + from) - base;
     if (found >= ORDINALS) found = this.#ready.ceiling(base) - base;
@@ -249,6 +278,7 @@ export class PoolMember<Host extends MemberHost = MemberHost> implements PoolSea
   take(flow: number, ordinal: number): boolean {
     const { flows } = this.pool.keys;
     if (!this.#ready.delete(flow * ORDINALS + ordinal)) return false;
+    this.#resumed.delete(flow * ORDINALS + ordinal);
     flows.set(flow, FLOW.SIZE, flows.get(flow, FLOW.SIZE) - 1);
     return true;
   }

@@ -9,8 +9,10 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { firstKeys } from '../../../state/scans.ts';
 import type { State } from '../../../state/state.ts';
+import { OBJECT_BYTES } from '../../../state/tenancy/object-bytes.ts';
 import { countCancelled } from '../../../state/totals/partition-tally.ts';
 import type { Row } from '../../../tables/page.ts';
+import { fitsShare } from '../../quotas/state-growth.ts';
 import { isCancelledAt } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { Jobs } from '../records/state.ts';
@@ -18,6 +20,23 @@ import { setSide } from '../records/write.ts';
 
 /** How often a mark is checked for whether its partition is gone. */
 const RECHECK_US = 86_400_000_000;
+
+/** About what a mark takes beside its tenant, and how long a group waits for that room. */
+const MARK_BYTES = 48;
+const NO_ROOM_WAIT_US = 60_000_000;
+
+/** Whether the budget and the quota have room for a provisional cursor. If not, the group gets its cursors later. */
+export function admitProvisional(context: PlanContext, group: GroupState, from = 0): boolean {
+  const { tenant } = group.queue;
+  const hasRoom = context.within(
+    { access: { tenant } },
+    () =>
+      fitsShare(context, MARK_BYTES + tenant.length) &&
+      !context.quotas.isGrowthRefused(context, MARK_BYTES + OBJECT_BYTES.CURSOR),
+  );
+  if (!hasRoom) createCursorsLater(context, group, from, NO_ROOM_WAIT_US);
+  return hasRoom;
+}
 
 export function isProvisional(state: State, at: GroupAt): boolean {
   const { side, provisional } = state.feature(Jobs);
@@ -87,6 +106,7 @@ export function stepCursors(context: PlanContext, { key, value }: Row): void {
   const at = { group, row };
   const seed = seedOfGroup(state, group, row);
   if (!isCancelledAt(state, at, seed) && countCancelled(state, at, seed) === 0) return;
+  if (!admitProvisional(context, group, lastNumber(value))) return;
   ensureCursor(context, { ...at, queue: group.queue, seed: undefined });
   markProvisional(context, at);
 }

@@ -15,7 +15,7 @@ import { hasCancelledIn } from '../../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled, settleCancelled } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
 import { groupsAt, nextOffsetOf, retainedRow } from '../places.ts';
-import { isProvisional, markProvisional } from './provisional-cursors.ts';
+import { admitProvisional, isProvisional, markProvisional } from './provisional-cursors.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
 import { Jobs } from '../records/state.ts';
@@ -32,6 +32,7 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
   if (!isCancelledAt(state, at, offset)) return;
   const known = state.cursors.find(row, group.number);
   if (known === 0 && (!group.isRegistered || offset < seedOfGroup(state, group, row))) return;
+  if (known === 0 && !admitProvisional(context, group)) return;
   const wasProvisional = known === 0 || isProvisional(state, at);
   const target = { queue: group.queue, group, row, seed: undefined };
   const cursorRow = known === 0 || group.isPopMode ? ensureCursor(context, target) : known;

@@ -27,6 +27,18 @@ const NO_VALUE = new Uint8Array(0);
 /** The further children that one item of background work covers. */
 const SIBLINGS_MAX = 15;
 
+/** A link changes only from the first kind to the second while its job is failed. */
+export const LINK_KINDS = [SIDE.WAITER, SIDE.READER];
+
+/** The leader remembers a failure of this many lists, of those that are longer than a few jobs. */
+const REMEMBERED_MAX = 16_384;
+const SHORT_LIST_MAX = 8;
+
+/** By the serial of a job, its step and what {@link lastFailed} has found then. Not replicated. */
+class KnownFailures {
+  readonly byJob = new Map<number, readonly [step: number, serial: number]>();
+}
+
 /** A dependency. Its serial tells it from a later job with the same id. */
 export type Dependency = readonly [id: string, serial: number];
 
@@ -91,12 +103,17 @@ export function link(
 }
 
 /** Removes the links of a job to those that it waits for, or has waited for last. */
-export function unlink(context: PlanContext, job: Job): void {
+export function unlink(
+  context: PlanContext,
+  job: Job,
+  isWanted?: (other: number) => boolean,
+): void {
   const { state } = context;
   const { side } = state.feature(Jobs);
   for (const [, other] of awaitedBy(state, job)) {
     chargeWork(state, WORK.ROW);
-    for (const kind of [SIDE.WAITER, SIDE.READER]) {
+    if (isWanted?.(other) === false) continue;
+    for (const kind of LINK_KINDS) {
       const key = sideKey(job.tenant, kind, other, job.serial);
       if (side.get(key) !== undefined) setSide(context, key);
     }
@@ -145,6 +162,25 @@ export function firstFailed(state: State, job: Job): Dependency | undefined {
   const list = awaitedBy(state, job);
   chargeWork(state, list.length);
   return list.find(([, other]) => hasFailed(state.feature(Jobs), other));
+}
+
+/**
+ * The serial of the newest of those, or of the one that an earlier call has found. It is for the work on each link, which
+ * must not read the whole list each time. A repair opens older jobs first, so this answer lasts longest.
+ */
+export function lastFailed(state: State, job: Job): number | undefined {
+  const jobs = state.feature(Jobs);
+  const { byJob } = state.feature(KnownFailures);
+  const known = byJob.get(job.serial);
+  if (known?.[0] === job.step && hasFailed(jobs, known[1])) return known[1];
+  byJob.delete(job.serial);
+  const serials = awaitedBy(state, job).map(([, serial]) => serial);
+  chargeWork(state, serials.length);
+  const found = serials.toSorted((a, b) => b - a).find((it) => hasFailed(jobs, it));
+  if (byJob.size >= REMEMBERED_MAX) byJob.clear();
+  if (found !== undefined && serials.length > SHORT_LIST_MAX)
+    byJob.set(job.serial, [job.step, found]);
+  return found;
 }
 
 function listOf(state: State, { tenant, serial }: Job, kind: string): Dependency[] {

@@ -10,6 +10,7 @@ import { derivedId } from '../../../messaging/push/derived-id.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { COST_BYTES_PER_WORK, STEP_WORK } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
+import { queueHolder } from '../../quotas/holders.ts';
 import { isKeyTaken } from '../catch-up.ts';
 import { jobToChange } from '../change.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
@@ -23,16 +24,14 @@ import {
 import type { Job } from '../records/record.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { sealAgain } from '../records/secrets.ts';
+import { recordBytes } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
 import { setFlag, setSide, updateJob } from '../records/write.ts';
-import { awaitedBy, firstFailed, hasFailed, link, unlink } from './links.ts';
+import { LINK_KINDS, awaitedBy, hasFailed, lastFailed, link, unlink } from './links.ts';
 import { hasLostChild } from './lost-children.ts';
 
 /** How long a replay waits that a quota, maintenance or a missing key has refused. */
 const REFUSED_WAIT_US = 5_000_000;
-
-/** A `REPAIR` row visits both. A link changes only from the first kind to the second while its job is failed. */
-const LINK_KINDS = [SIDE.WAITER, SIDE.READER];
 
 /** Plans one step of `POST /jobs/:id/retry`. If the request ends early, background work opens the other dependents. */
 export function planRetryJob(
@@ -66,11 +65,25 @@ function reopen(context: PlanContext, job: Job): boolean | Refused {
   const { state } = context;
   if (job.state !== 'failed' || isKeyTaken(context, job)) return false;
   if (!keepsMessage(job)) return replay(context, job);
-  if (firstFailed(state, job) !== undefined) return false;
+  if (lastFailed(state, job) !== undefined) return false;
+  const refusal = refuseOpening(context, job);
+  if (refusal !== undefined) return refusal;
   unlink(context, job);
   const blockers = link(context, job, awaitedBy(state, job));
   updateJob(context, job, { state: 'waiting', blockers, error: undefined });
   return true;
+}
+
+/** An open job takes more memory than a failed one. It may use as much of the reserve as a first step. */
+function refuseOpening(context: PlanContext, job: Job): Refused | undefined {
+  const { scope, quotas } = context;
+  const bytes = recordBytes({ ...job, state: 'waiting' }) - recordBytes(job);
+  return quotas.refuseStateGrowth(context, {
+    bytes,
+    isFinishing: scope.narrowing === undefined,
+    rank: 0,
+    parts: () => [{ holder: queueHolder(scope, job.queue), bytes }],
+  });
 }
 
 /** Replays the job's dead letter to its group. */
@@ -146,8 +159,8 @@ export function stepRetry(context: PlanContext, tenant: string, row: Row): void 
   const jobs = state.feature(Jobs);
   const [parent, serial] = [lastNumber(row.key, 1), lastNumber(row.key)];
   const child = isSuspended(jobs.get(parent)) ? jobs.get(serial) : undefined;
-  const sibling = keepsMessage(child) ? firstFailed(state, child!) : undefined;
-  const earlier = sibling && jobs.side.get(sideKey(tenant, SIDE.RETRY, parent, sibling[1]));
+  const sibling = keepsMessage(child) ? lastFailed(state, child!) : undefined;
+  const earlier = sibling && jobs.side.get(sideKey(tenant, SIDE.RETRY, parent, sibling));
   if (earlier)
     return setSide(context, row.key, row.value, Math.max(earlier.deadlineUs, row.deadlineUs) + 1);
   if (child !== undefined && reopenFor(context, child, row) === 'later') return;
@@ -182,7 +195,7 @@ export function stepRepair(context: PlanContext, tenant: string, row: Row): void
     return kind === 0 ? setSide(context, key, numbersKey(1, 0), deadlineUs) : setSide(context, key);
   const position = lastNumber(edge.key);
   const dependent = jobs.get(position);
-  if (dependent && hasFailedWithOther(dependent) && firstFailed(state, dependent) === undefined) {
+  if (dependent && hasFailedWithOther(dependent) && lastFailed(state, dependent) === undefined) {
     const result = reopenFor(context, dependent, row);
     if (result === 'later') return;
     if (result) repairLater(context, lastNumber(key, 1), dependent);

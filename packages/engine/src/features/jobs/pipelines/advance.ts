@@ -1,4 +1,4 @@
-// The leader's background work on parents: the next step, the failure with a child, and the cancellation of descendants.
+// The leader's background work on parents: the next step, and the failure with a child.
 
 import { END_REASON, SUSPENDED_US } from '@queen-ts/protocol';
 import { fileDeadLetter } from '../../../messaging/dead-letters/file.ts';
@@ -10,34 +10,26 @@ import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
-import { firstKeys } from '../../../state/scans.ts';
-import { WORK, chargeWork } from '../../../state/work.ts';
-import type { Row } from '../../../tables/page.ts';
-import { cancelJob } from '../cancellation/cancel.ts';
-import { CatchUp } from '../catch-up.ts';
-import { awaitedBy, failureOf, firstFailed, link, unlink } from '../dependencies/links.ts';
+import { chargeWork } from '../../../state/work.ts';
+import {
+  awaitedBy,
+  failureOf,
+  firstFailed,
+  lastFailed,
+  link,
+  unlink,
+} from '../dependencies/links.ts';
 import { awaitChildrenAgain } from '../dependencies/repair.ts';
 import { groupsAt, isAhead } from '../places.ts';
-import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, isOpenState, isSuspended } from '../records/record.ts';
+import { JOB_FLAG, hasFlag } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import {
-  cancelDescendantsLater,
-  isAbandoned,
-  setSide,
-  storeJob,
-  updateJob,
-} from '../records/write.ts';
+import { storeJob, updateJob } from '../records/write.ts';
 import { isDeadlocked } from './deadlock.ts';
 import { holdSuspended, nextToClaim, unsuspendedEnd } from './suspension.ts';
 
 /** How long a parent waits for room for its dead letter. */
 const NO_ROOM_WAIT_US = 1_000_000;
-
-/** How many of the jobs that wait for a child are searched for another parent. */
-const WAITERS_SEARCHED_MAX = 256;
 
 /** Handles a waiting parent that is due. */
 export function advanceParent(context: PlanContext, job: Job): void {
@@ -48,13 +40,15 @@ export function advanceParent(context: PlanContext, job: Job): void {
     return;
   }
   // The child may have been retried meanwhile.
-  const failed = hasFlag(job, JOB_FLAG.RETRYING) ? undefined : firstFailed(state, job);
-  if (failed === undefined) return awaitChildrenAgain(context, job);
+  if (hasFlag(job, JOB_FLAG.RETRYING) || lastFailed(state, job) === undefined)
+    return awaitChildrenAgain(context, job);
   if (!context.mayFile) return void storeJob(context, job, job, state.nowUs + NO_ROOM_WAIT_US);
-  const error = failureOf(failed[0], state.feature(Jobs).stateOf(failed[1]), 'child');
   if (reachedPlace(state, job) === undefined) holdWhereNext(context, job);
   const reached = reachedPlace(state, job);
-  if (reached !== undefined) return reject(context, ...reached, error);
+  if (reached !== undefined) {
+    const [id, serial] = firstFailed(state, job)!;
+    return reject(context, ...reached, failureOf(id, state.feature(Jobs).stateOf(serial), 'child'));
+  }
   // It becomes due again when its group reaches its message.
   const current = state.feature(Jobs).get(job.serial)!;
   storeJob(context, current, current, Infinity);
@@ -132,57 +126,4 @@ function reject(context: PlanContext, at: GroupAt, offset: number, error: string
     passReserved(context, { queue: group.queue, group, row, seed: undefined });
   }
   appendNotices(context);
-}
-
-/** Handles an `ABORT` row: cancels a child and so its descendants. */
-export function stepAbort(context: PlanContext, { key }: Row): void {
-  if (abortNextChild(context, key)) return;
-  const orphan = orphanOf(context.state, context.state.feature(Jobs).get(lastNumber(key)));
-  if (orphan === undefined) return setSide(context, key);
-  // If the orphan's own parent has children left to cancel, those keep their order.
-  if (!abortNextChild(context, sideKey(orphan.tenant, SIDE.ABORT, orphan.parent).slice()))
-    abort(context, orphan);
-}
-
-/** Returns false if the `ABORT` row is absent or has no child left. The newest goes first, or it would fail with a sibling. */
-function abortNextChild(context: PlanContext, key: Uint8Array): boolean {
-  const jobs = context.state.feature(Jobs);
-  const row = jobs.side.get(key);
-  if (row === undefined) return false;
-  const serial = jobs.lists.byParent.floor([lastNumber(key), lastNumber(row.value)], 1)?.[1];
-  if (serial === undefined) return false;
-  setSide(context, key, numbersKey(serial - 1), row.deadlineUs);
-  abort(context, jobs.get(serial)!);
-  return true;
-}
-
-function abort(context: PlanContext, job: Job): void {
-  if (hasFlag(job, JOB_FLAG.FOUND)) return;
-  const child = new CatchUp(context).of(job);
-  if (!isOpenState(child.state)) {
-    if (child.step > 0) cancelDescendantsLater(context, child);
-  } else if (!isShared(context.state, child))
-    cancelJob(context, child, { error: plainError('its parent has ended') });
-}
-
-/** Whether another job has named a child among its own, and still waits for it. */
-function isShared(state: State, { tenant, serial, parent }: Job): boolean {
-  const jobs = state.feature(Jobs);
-  const links = firstKeys(jobs.side, sideKey(tenant, SIDE.WAITER, serial), WAITERS_SEARCHED_MAX);
-  return links.some((it) => {
-    chargeWork(state, WORK.ROW);
-    return lastNumber(it) !== parent && isSuspended(jobs.get(lastNumber(it)));
-  });
-}
-
-/** The newest child of another parent that has gone on only for this job. */
-function orphanOf(state: State, job: Job | undefined): Job | undefined {
-  const jobs = state.feature(Jobs);
-  for (const [, serial] of job ? awaitedBy(state, job).toSorted((a, b) => b[1] - a[1]) : []) {
-    chargeWork(state, WORK.ROW);
-    const child = isOpenState(jobs.stateOf(serial)) ? jobs.get(serial)! : undefined;
-    if (!child?.parent || hasFlag(child, JOB_FLAG.FOUND)) continue;
-    if (isAbandoned(jobs.stateOf(child.parent)) && !isShared(state, child)) return child;
-  }
-  return undefined;
 }

@@ -1,8 +1,10 @@
-// Two parents whose background work meets: in one partition, or at a child that they share.
+// Parents that meet: in one partition, in one group, or at a child that they share.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { EngineDriver, jobsCommand } from '../../../testing.ts';
+import { setPool } from '../../../testing/pool-fixtures.ts';
+import { budgetBytes } from '../../quotas/holders.ts';
 import { Jobs } from '../records/state.ts';
 
 const AT = { queue: 'q', group: 'g' };
@@ -58,9 +60,147 @@ test('a small cancellation does not wait for a large one', () => {
   expect(statesOf('only', 'c999', 'c0')).toEqual(['cancelled', 'cancelled', 'waiting']);
 });
 
+test('a shared child goes on with the siblings that it depends on, and they end with its last parent', () => {
+  const { submit, pop, waitFor, cancel, planDue, statesOf } = start();
+  submit({ id: 'other' }, { id: 'owner' });
+  const chain = [{ id: 'a' }, { id: 'b', dependsOn: ['a'] }, { id: 'shared', dependsOn: ['b'] }];
+  waitFor('owner', pop('owner'), ...chain, { id: 'own', dependsOn: ['a'] });
+  waitFor('other', pop('other'), { id: 'shared' });
+  cancel('owner');
+  planDue();
+  expect(statesOf('a', 'b', 'shared', 'other', 'own').join()).toBe(
+    'waiting,waiting,waiting,waiting,cancelled',
+  );
+  cancel('other');
+  planDue();
+  expect(statesOf('a', 'b', 'shared')).toEqual(['cancelled', 'cancelled', 'cancelled']);
+});
+
+test.each(['retried', 'cancelled'])(
+  'a shared child goes on for a failed parent, until that is %s',
+  (end) => {
+    const { submit, pop, waitFor, fail, cancel, retry, planDue, statesOf } = start();
+    submit({ id: 'other' }, { id: 'owner' });
+    waitFor('owner', pop('owner'), { id: 'shared' });
+    waitFor('other', pop('other'), { id: 'shared' }, { id: 'bad' });
+    fail('bad');
+    planDue();
+    cancel('owner');
+    planDue();
+    expect(statesOf('other', 'shared')).toEqual(['failed', 'waiting']);
+    if (end === 'retried') return expect(retry('other').retried).toBe(true);
+    cancel('other');
+    planDue();
+    expect(statesOf('shared')).toEqual(['cancelled']);
+  },
+);
+
+test('a failed child that another parent may retry keeps its own children', () => {
+  const { submit, pop, waitFor, fail, cancel, retry, planDue, statesOf } = start();
+  submit({ id: 'other' }, { id: 'owner' });
+  waitFor('owner', pop('owner'), { id: 'shared' });
+  waitFor('other', pop('other'), { id: 'shared' });
+  waitFor('shared', pop('shared'), { id: 'bad' }, { id: 'slow' });
+  fail('bad');
+  planDue();
+  cancel('owner');
+  planDue();
+  expect(statesOf('owner', 'other', 'shared', 'slow').join()).toBe('failed,failed,failed,waiting');
+  expect(retry('other').retried).toBe(true);
+});
+
+test('a shared child goes on however many jobs depend on it', () => {
+  const { submit, pop, waitFor, cancel, planDue, statesOf } = start();
+  submit({ id: 'owner' });
+  waitFor('owner', pop('owner'), { id: 'shared' });
+  submit(...named('d', 300, { dependsOn: ['shared'] }), { id: 'other' });
+  waitFor('other', pop('other'), { id: 'shared' });
+  cancel('owner');
+  planDue();
+  expect(statesOf('shared', 'other')).toEqual(['waiting', 'waiting']);
+});
+
+test('the pipelines of one partition are delivered a few times each, whatever the batch is', () => {
+  const { driver, submit, waitFor, planDue } = start();
+  submit(...named('p', 40, { partition: 'p' }), ...named('plain', 100, { partition: 'p' }));
+  const sizes = [];
+  for (let popped; (popped = driver.pop({ ...AT, batch: 1000 })).messages.length > 0; planDue()) {
+    const { messages } = popped;
+    const at = messages.findIndex(({ data, step }) => /^p\d/.test(data) && !step);
+    sizes.push(messages.length);
+    for (const it of at < 0 ? messages : messages.slice(0, at))
+      driver.ack([{ ...it, partition: it.partitionNumber }], 'g');
+    if (at >= 0) waitFor(messages[at].data, popped);
+  }
+  expect(sizes.reduce((a, b) => a + b)).toBeLessThanOrEqual(140 + 3 * 40 + 100);
+  // The batches grow again behind the last pipeline.
+  expect(sizes.length).toBeLessThanOrEqual(2 * 40 + 7);
+});
+
+test.each([false, true])(
+  'a parent that goes on comes before new ones (in a pool: %s)',
+  (isInPool) => {
+    const { driver, submit, waitFor, planDue } = start();
+    if (isInPool) setPool(driver);
+    submit(...named('p', 50).map(({ id }) => ({ id, partition: `tenant/${id}` })));
+    const order = Array.from({ length: 100 }, () => {
+      const popped = driver.pop({ ...AT, batch: 1 });
+      const [it] = popped.messages;
+      // The last pipelines never end.
+      if (!it.step || it.data === 'p2') waitFor(it.data, popped);
+      else driver.ack([{ ...it, partition: it.partitionNumber }], 'g');
+      planDue();
+      return it.data;
+    });
+    expect(order.slice(0, 5)).toEqual(['p0', 'p0', 'p1', 'p1', 'p2']);
+    expect(order).toContain('p6');
+  },
+);
+
+test('a retry with dependents reads a long list of dependencies only a few times', () => {
+  const { driver, submit, fail, retry, planDue } = start();
+  submit({ id: 'root' }, { id: 'other' });
+  const middle = named('m', 300, { dependsOn: ['root'] });
+  submit(...middle, { id: 'last', dependsOn: [...middle.map(({ id }) => id), 'other'] });
+  fail('root');
+  fail('other');
+  planDue();
+  const parse = vi.spyOn(JSON, 'parse');
+  retry('root', true);
+  planDue();
+  const reads = parse.mock.calls.filter(([text]) => text.includes('"m299"') && text.length > 3000);
+  parse.mockRestore();
+  expect(driver.replica.state.feature(Jobs).lists.counts[0]).toBe(301);
+  expect(reads.length).toBeLessThan(5);
+});
+
+test('a retry with dependents asks the budget for the jobs that it opens', () => {
+  const { driver, submit, fail, retry, planDue } = start({ stateBytesMax: 200_000 });
+  submit({ id: 'root' });
+  fail('root');
+  for (let i = 0; submit(...named(`d${i}-`, 10, { dependsOn: ['root'] })).kind === 'jobs';) i += 1;
+  retry('root', true);
+  planDue();
+  expect(budgetBytes(driver.replica.state)).toBeLessThan(1.06 * 200_000);
+});
+
+test('cancellations ask the budget for what they store for each group', () => {
+  const { driver, submit, cancel, planDue } = start({ stateBytesMax: 50_000 });
+  for (let i = 0; i < 40; i += 1) driver.pop({ queue: 'q', group: `g${i}` });
+  let count = 0;
+  while (submit({ id: `j${count}`, group: undefined }).kind === 'jobs') count += 1;
+  while (count > 0) cancel(`j${--count}`);
+  planDue();
+  expect(budgetBytes(driver.replica.state)).toBeLessThan(1.06 * 50_000);
+});
+
+function named(prefix: string, length: number, fields = {}) {
+  return Array.from({ length }, (_, i) => ({ id: `${prefix}${i}`, ...fields }));
+}
+
 /** A job's id is also its payload, and by default its partition. */
-function start() {
-  const driver = new EngineDriver();
+function start(limits = {}) {
+  const driver = new EngineDriver(limits);
   const jobs = driver.replica.state.feature(Jobs);
   const commandOf = (items) =>
     jobsCommand(
@@ -69,7 +209,9 @@ function start() {
     );
   const pop = (partition: string) => driver.pop({ ...AT, partition, batch: 10 });
   return {
+    driver,
     pop,
+    retry: (id: string, dependents = false) => driver.plan({ kind: 'retryJob', id, dependents }),
     submit: (...items) => driver.plan(commandOf(items)),
     waitFor: (id: string, { lease }, ...children): void => {
       const step = { id, continues: false, leaseId: lease };

@@ -27,6 +27,7 @@ import { Jobs } from '../records/state.ts';
 import { setSide, updateJob } from '../records/write.ts';
 import { prepareJobs } from '../submit/admit.ts';
 import { placeChildren } from './child-partitions.ts';
+import { BatchLimits } from './batch-limits.ts';
 import { refuseDeadlock } from './deadlock.ts';
 import { holdSuspended } from './suspension.ts';
 
@@ -173,6 +174,8 @@ function giveBack(context: PlanContext, group: GroupState, place: JobPlace): voi
   if (group.isPopMode) return void holdSuspended(context, at, place.offset);
   const cursorRow = state.cursors.find(at.row, group.number);
   const unstarted = countUnstarted(context, cursorRow, [place.offset]);
+  const leaseEnd = state.cursors.deliveries.leaseToExclusive.get(cursorRow);
+  state.feature(BatchLimits).noteStep(at, place.offset, leaseEnd > place.offset + 1);
   const next = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(at.row));
   if (next === place.offset || group.conflation) holdSuspended(context, at, place.offset);
   else context.emit(released(readCursor(state, cursorRow)));

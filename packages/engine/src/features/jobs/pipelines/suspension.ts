@@ -121,17 +121,18 @@ export function stepResume(context: PlanContext, key: Uint8Array): void {
   )) {
     const cursorRow = cursors.find(row, group.number);
     if (cursorRow === 0) continue;
-    if (
+    const isFreed =
       cursors.backoffUntilUs(cursorRow) === SUSPENDED_US &&
-      !waitsBefore(state, { group, row }, cursorRow, place.offset)
-    )
-      context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
+      !waitsBefore(state, { group, row }, cursorRow, place.offset);
+    if (isFreed) context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     const handout = group.suspendedHandouts && handouts.find(cursorRow, place.offset);
-    if (handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US)
+    const isHeld = handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US;
+    if (isHeld)
       context.emit({
         ...readHandout(state, handout),
         ...waiting(state.nowUs),
         firstUs: state.nowUs,
       });
+    if (isFreed || isHeld) group.offerFirst(state.partitions.ordinal.get(row));
   }
 }
