@@ -1,5 +1,5 @@
 // Settles messages by their receipts. Items are planned one at a time, in request order, so a later
-// item for the same message sees the result of the first.
+// item for the same message sees the result of the first. Completions of consecutive offsets share one effect.
 
 import {
   ACK_STATUS,
@@ -9,6 +9,7 @@ import {
   HANDOUT_ERROR_BYTES_MAX,
   ID_WORDS,
   newSettleOutcome,
+  RECEIPT,
   RECEIPT_CODE,
   SETTLED_AS,
 } from '@queen-ts/protocol';
@@ -39,6 +40,15 @@ interface Item {
   readonly command: SettleCommand;
   readonly item: number;
   readonly outcome: SettleOutcome;
+  readonly run: Run;
+}
+
+/** Consecutive offsets that items have completed, and that no effect has settled yet. */
+interface Run {
+  partition: number;
+  group: number;
+  offset: number;
+  count: number;
 }
 
 /**
@@ -51,30 +61,54 @@ export function planSettle(context: PlanContext, command: SettleCommand): Settle
   const outcome = from?.outcome ?? newSettleOutcome(itemCount);
   context.letters.restart(from?.letterBytesLeft);
   const costEnd = openBlocks.costBytes + ackStepCostBytes;
+  const run = { partition: 0, group: 0, offset: 0, count: 0 };
   for (let item = from?.item ?? 0; item < itemCount; item += 1) {
-    settleItem(context, { command, item, outcome });
+    settleItem(context, { command, item, outcome, run });
     if (openBlocks.costBytes < costEnd || item + 1 === itemCount) continue;
+    settleRun(context, run);
     return {
       ...outcome,
       next: { item: item + 1, outcome, letterBytesLeft: context.letters.bytesLeft },
     };
   }
+  settleRun(context, run);
   return outcome;
 }
 
 /** Plans all of a settle command at once, with all the dead letters that it files. */
 export function settleAtOnce(context: PlanContext, command: SettleCommand): SettleOutcome {
   const outcome = newSettleOutcome(command.itemCount);
+  const run = { partition: 0, group: 0, offset: 0, count: 0 };
   for (let item = 0; item < command.itemCount; item += 1) {
-    settleItem(context, { command, item, outcome });
+    settleItem(context, { command, item, outcome, run });
   }
+  settleRun(context, run);
   return outcome;
+}
+
+function settleRun(context: PlanContext, run: Run): void {
+  const { partition, group, offset, count } = run;
+  if (count === 0) return;
+  run.count = 0;
+  context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count, exit: EXIT.ACKED });
+}
+
+/** Whether an item asks to complete the message after the run. */
+function continuesRun({ command: { receipts, statuses }, item, run }: Item): boolean {
+  const at = item * RECEIPT.WIDTH;
+  return (
+    statuses[item] === ACK_STATUS.COMPLETED &&
+    receipts[at + RECEIPT.OFFSET] === run.offset + run.count &&
+    receipts[at + RECEIPT.PARTITION] === run.partition &&
+    receipts[at + RECEIPT.GROUP] === run.group
+  );
 }
 
 function settleItem(context: PlanContext, it: Item): void {
   const { command, item, outcome } = it;
   const status = command.statuses[item]!;
   context.state.openBlocks.charge(ITEM_COST_BYTES);
+  if (!continuesRun(it)) settleRun(context, it.run);
   if (status === ACK_STATUS.UNKNOWN) {
     outcome.codes[item] = RECEIPT_CODE.UNKNOWN_STATUS;
     return;
@@ -88,6 +122,7 @@ function settleItem(context: PlanContext, it: Item): void {
   if (row !== 0) note(context, it, row);
   const isLate = code === RECEIPT_CODE.EXPIRED && group.popOptions.lateAck === 'accept';
   if (code !== RECEIPT_CODE.OK && !isLate) {
+    settleRun(context, it.run);
     refuseItem(context, it, named);
     return;
   }
@@ -97,8 +132,13 @@ function settleItem(context: PlanContext, it: Item): void {
     jobs,
     state: { handouts },
   } = context;
-  const marks = { items: [item], offsets: [handouts.offset.get(row)] };
-  const errors = jobs.publicErrors({ cursorRow: handouts.cursorOf(row), command, marks });
+  const errors =
+    command.errors &&
+    jobs.publicErrors({
+      cursorRow: handouts.cursorOf(row),
+      command,
+      marks: { items: [item], offsets: [handouts.offset.get(row)] },
+    });
   const shown = errors === command.errors ? it : { ...it, command: { ...command, errors } };
   applyStatus(context, shown, jobs.settlingHandout(row, command, item), named);
 }
@@ -151,7 +191,7 @@ function refuseItem(context: PlanContext, it: Item, named: NamedHandout): void {
 
 function complete(
   context: PlanContext,
-  { item, outcome }: Item,
+  { item, outcome, run }: Item,
   at: { readonly group: GroupState; readonly row: number },
 ): void {
   const { handouts, cursors, partitions, nowUs } = context.state;
@@ -160,14 +200,12 @@ function complete(
   group.count('acked');
   group.attempts.add(handouts.attempt.get(row));
   group.windowUsed.add((nowUs - deliveredUs) / (handouts.visibleUs.get(row) - deliveredUs));
-  context.emit({
-    kind: EFFECT.HANDOUT_SETTLE,
-    partition: partitions.number.get(cursors.index.partitionOf(handouts.cursorOf(row))),
-    group: group.number,
-    offset: handouts.offset.get(row),
-    count: 1,
-    exit: EXIT.ACKED,
-  });
+  if (run.count === 0) {
+    run.partition = partitions.number.get(cursors.index.partitionOf(handouts.cursorOf(row)));
+    run.group = group.number;
+    run.offset = handouts.offset.get(row);
+  }
+  run.count += 1;
   outcome.results[item] = SETTLED_AS.ACKED;
 }
 
