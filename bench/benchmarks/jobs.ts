@@ -28,6 +28,10 @@ const FILLING = 'x'.repeat(230);
 /** The children of one pipeline. */
 const CHILDREN = 100;
 
+/** Each entity has a partition. In the pool they belong to keys, of which each may use a few handlers at once. */
+const ENTITIES = 100_000;
+const POOL = { keys: 1000, concurrencyPerKey: 10 };
+
 /** Both brokers keep a result for this long, so that neither fills its memory. */
 const KEEP_SECONDS = 30;
 
@@ -48,6 +52,8 @@ export const benchmark = defineBenchmark({
       'plain',
       'queen',
       'batched',
+      'entities',
+      'pool',
       'bullmq',
       'pipeline',
       'latency',
@@ -94,6 +100,8 @@ export const benchmark = defineBenchmark({
       plain: (stage) => rate(stage, startPlain, 'messages (1/s)'),
       queen: (stage) => rate(stage, startQueen),
       batched: (stage) => rate(stage, (it, n) => startQueen(it, n, callers)),
+      entities: (stage) => rate(stage, (it, n) => startEntities(it, n, false)),
+      pool: (stage) => rate(stage, (it, n) => startEntities(it, n, true)),
       pipeline: async (stage) =>
         stage.isOwnBuild ? rate(stage, startPipeline, RATE, CHILDREN) : undefined,
       parents: async (stage) =>
@@ -111,10 +119,12 @@ export const benchmark = defineBenchmark({
           : undefined,
     };
     await run.fresh(Object.fromEntries(only.map((key) => [key, parts[key]])));
-    run.ratio(RATE, ['queen', 'bullmq'], atLeast(2));
+    run.ratio(RATE, ['queen', 'bullmq'], atLeast(3));
+    run.ratio(RATE, ['entities', 'bullmq'], atLeast(2.5));
+    run.ratio(RATE, ['pool', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['batched', 'bullmq']);
     run.ratio(RATE, ['pipeline', 'queen'], atLeast(0.8));
-    run.ratio(CORE, ['queen', 'plain'], atMost(1.8));
+    run.ratio(CORE, ['queen', 'plain'], atMost(1.5));
     run.targetAgainst('plain', CORE, atMost(0.8));
     run.targetAgainst('latency', LATENCY, atMost(1));
   },
@@ -211,6 +221,30 @@ async function startQueen(stage: Stage, concurrency: number, batch?: number): Pr
     .each()
     .consume(({ data }) => data.n + 1);
   return async (data) => (await queue().submit(data, { keep: `${KEEP_SECONDS}s` })).result();
+}
+
+/** The group is ordered, and the jobs go to the entities in turn. */
+async function startEntities(stage: Stage, concurrency: number, isPooled: boolean): Promise<Call> {
+  const { queen } = await connect(stage, await stage.node());
+  const queue = (): Sdk.QueueBuilder<Data> => queen.queue<Data>('entities').group('workers');
+  await queue().create();
+  if (isPooled)
+    await queen.admin.setPool('customers', {
+      key: '{key}/*',
+      groups: [{ queue: 'entities', group: 'workers' }],
+      perKey: { concurrency: POOL.concurrencyPerKey },
+    });
+  void queue()
+    .concurrency(concurrency)
+    .each()
+    .consume(({ data }) => data.n + 1);
+  const keep = `${KEEP_SECONDS}s`;
+  let count = 0;
+  return async (data) => {
+    const entity = count++ % ENTITIES;
+    const partition = `c${entity % POOL.keys}/e${entity}`;
+    return (await queue().submit(data, { partition, keep })).result();
+  };
 }
 
 /** The children are the jobs of {@link startQueen}. Their parents are in an ordered queue, each in a partition of its own. */
