@@ -63,7 +63,8 @@ export type { GroupMode, ModeChange } from './queue/group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
 export type { BodyOf, QueryOf, ResponseOf, Route } from './http/routes.ts';
 export type { JobState, JobStatus } from './features/jobs/status.ts';
-export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
+export type { JobHandle } from './features/jobs/handle.ts';
+export type { ResultOptions } from './features/jobs/result-wait.ts';
 export type {
   JobFilter,
   JobListOptions,

@@ -70,7 +70,15 @@ export type EdgeConfig = Pick<
 /** The part of the broker that every thread has: commands, but no reads of the state. */
 export type HotBroker = Pick<
   Broker,
-  'submit' | 'pop' | 'release' | 'payloadsOf' | 'encrypts' | 'hashKey' | 'receiptKeys' | 'calendar'
+  | 'submit'
+  | 'pop'
+  | 'release'
+  | 'payloadsOf'
+  | 'encrypts'
+  | 'hashKey'
+  | 'receiptKeys'
+  | 'calendar'
+  | 'clusterVersion'
 >;
 
 /** What the edge of any thread is built from. */
@@ -110,7 +118,7 @@ export interface EdgeParts extends HotEdgeParts {
 }
 
 /**
- * What the hot routes (push, pop, ack, transaction) may use. A worker thread has exactly this.
+ * What the hot routes (push, pop, ack, transaction, submit) may use. A worker thread has exactly this.
  * `broker`, `encryption` and `receipts` are limited to `access`.
  */
 export interface HotEdge extends HotEdgeParts {

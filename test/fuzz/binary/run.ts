@@ -3,6 +3,7 @@
 
 import { ByteWriter, formatUuid, readIdWords } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
+import { decodeFramedPop } from '@queen-ts/client/internal';
 import {
   DEFAULT_TENANT,
   ID_WORDS,
@@ -13,11 +14,12 @@ import {
   payloadOf,
   PUSH_ITEM,
   PushItems,
+  RECEIPT,
   renderFramedPop,
   renderPop,
   writeBlock,
 } from '@queen-ts/protocol';
-import type { PopOutcome, PushCommand } from '@queen-ts/protocol';
+import type { ClaimedHandouts, PopOutcome, PushCommand } from '@queen-ts/protocol';
 import { createInflater } from '@queen-ts/storage';
 import { deepStrictEqual, ok } from 'node:assert';
 import { readFramedPop } from '../../support/binary-forms.ts';
@@ -186,4 +188,51 @@ function checkPops(pushed: PushCommand, random: Random): void {
     partitionId: String(parsePartitionId(it.partitionId)),
   }));
   deepStrictEqual(readFramedPop(framed).messages, expected);
+  checkPopMode(outcome, from, random);
+}
+
+/** A token here is its fields in clear, so a receipt of a run can be compared with that of its message. */
+function checkPopMode(
+  ordered: PopOutcome,
+  from: Parameters<typeof renderFramedPop>[1],
+  random: Random,
+): void {
+  const claims = ordered.claims.map((claim) => {
+    const length = claim.spans.reduce((sum, { count }) => sum + count, 0);
+    const draw = (): number => (random.chance(85) ? 1 : random.between(0, 3));
+    const counts = (): Uint32Array => Uint32Array.from({ length }, draw);
+    const times = (): Float64Array => Float64Array.from({ length }, () => 18e14 + draw() * 1500);
+    const handouts: ClaimedHandouts = {
+      group: 3,
+      epoch: 4,
+      turn: 5,
+      attempts: counts(),
+      generations: counts(),
+      failures: counts(),
+      deliveredUs: times(),
+      visibleUs: times(),
+    };
+    return {
+      ...claim,
+      spans: random.chance(50) ? claim.spans : claim.spans.toReversed(),
+      handouts,
+    };
+  });
+  const key = { id: 1, secret: new Uint8Array(32), retiredUs: 0 };
+  const outcome = { ...ordered, autoAck: false, claims, receipts: { key, nowUs: 18e14 + 1000 } };
+  const signer = { sign: (_: unknown, fields: ArrayLike<number>) => Array.from(fields).join('-') };
+  const json = renderPop(outcome, { ...from, opener: NO_OPENER, signer }).next().value!;
+  const { messages } = decodeFramedPop(renderFramedPop(outcome, { ...from, signer })!, JSON.parse);
+  for (const message of messages) {
+    const fields = message.receipt!.split(/[-.]/).map(Number);
+    const [count, position] = fields.splice(RECEIPT.WIDTH);
+    ok(position! < count! && message.leaseId === message.receipt);
+    fields[RECEIPT.OFFSET]! += position!;
+    message.leaseId = message.receipt = fields.join('-');
+  }
+  deepStrictEqual(
+    messages,
+    (JSON.parse(Buffer.from(json).toString()) as { messages: unknown }).messages,
+  );
+  deepStrictEqual(renderFramedPop(outcome, from), undefined);
 }

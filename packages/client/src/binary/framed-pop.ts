@@ -6,6 +6,7 @@ const MAGIC = [0x51, 0x50, 0x46, 0x31];
 const FLAG_TRACE_ID = 1;
 const FLAG_PRODUCER = 2;
 const ID_SIZE = 16;
+const JOB_ID_START = 'queen-job:'.length;
 
 /** The broker's partition ids: these bytes, and the partition's number in six more. */
 const PARTITION_ID_PREFIX = [0x71, 0x75, 0x65, 0x6e, 0x74, 0x73, 0x80, 0x00, 0x80, 0x00];
@@ -19,6 +20,17 @@ const ID_CHARACTERS = Array.from({ length: 36 }, () => 0x2d);
 const DECODER = new TextDecoder('utf-8', { ignoreBOM: true });
 
 type ParseJson = (text: string) => unknown;
+
+/** Messages in pop mode whose receipts differ only in their position. */
+type ReceiptRun = readonly [
+  count: number,
+  token: string,
+  deliveryAttempt: number,
+  failureCount: number,
+  deliveredAt: string,
+  visibleAt: string,
+  remainingMs: number,
+];
 
 interface NodeBuffer {
   toString(encoding: 'utf8', start: number, end: number): string;
@@ -47,14 +59,16 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
   const source = new ByteSource(bytes);
   source.skip(MAGIC.length);
   const version = source.u8();
-  if (version > 1) throw new RangeError(`unknown version ${version}`);
+  if (version > 2) throw new RangeError(`unknown version ${version}`);
   const {
     jobRuns = [],
     jobSteps = [],
+    receipts = [],
     ...side
   } = (version === 0 ? {} : JSON.parse(source.text(source.u32()))) as {
     jobRuns?: [first: number, count: number][];
     jobSteps?: [position: number, step: number][];
+    receipts?: ReceiptRun[];
   };
   source.skip(source.u16());
   const shared = {
@@ -80,11 +94,33 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
     shared.deliveryAttempt = source.u32();
     for (let records = source.u32(); records > 0; records--) readRecord(source, reading);
   }
+  if (version === 2) addReceipts(reading.messages, receipts);
   for (const [first, count] of jobRuns)
-    for (const message of reading.messages.slice(first, first + count))
-      message.jobId = message.transactionId.split(':', 2)[1]!;
+    for (const message of reading.messages.slice(first, first + count)) {
+      const end = message.transactionId.indexOf(':', JOB_ID_START);
+      message.jobId = message.transactionId.slice(JOB_ID_START, end < 0 ? undefined : end);
+    }
   for (const [position, step] of jobSteps) reading.messages[position]!.jobStep = step;
   return { ...side, messages: reading.messages };
+}
+
+function addReceipts(messages: readonly Message[], runs: readonly ReceiptRun[]): void {
+  if (runs.reduce((sum, [count]) => sum + count, 0) !== messages.length)
+    throw new RangeError('the receipts do not match the messages');
+  let next = 0;
+  for (const [count, token, attempt, failureCount, deliveredAt, visibleAt, remainingMs] of runs) {
+    const head = `${token}.`;
+    for (let i = 0; i < count; i++) {
+      const message = messages[next++]!;
+      message.leaseId = message.receipt = head + i;
+      message.deliveryAttempt = attempt;
+      message.failureCount = failureCount;
+      message.redelivered = attempt > 1;
+      message.deliveredAt = deliveredAt;
+      message.visibleAt = visibleAt;
+      message.remainingMs = remainingMs;
+    }
+  }
 }
 
 function readRecord(source: ByteSource, reading: Reading): void {

@@ -25,8 +25,8 @@ export const ACK_OPTIONS = ['group', 'error', 'delayMs', 'result'];
 /** Pause before acks are sent again after the retries of their request are used up. */
 const RETRY_MS = 1000;
 
-const NO_REFUSAL = (): undefined => undefined;
-const NO_RETRY = (): boolean => false;
+/** From this many completions on, a request asks only for counts. After a failure it is repeated for the results. */
+const COUNTED_MIN = 32;
 
 /** One ack as the broker reads it. */
 export interface AckItem {
@@ -41,21 +41,19 @@ export interface AckItem {
   jobMembers?: string | undefined;
 }
 
-/** Gets the results of acks. */
-export interface AckCallbacks extends Pick<
-  BatchEntry<AckResult>,
-  'resolve' | 'reject' | 'refusal'
-> {
-  /** Whether to go on after the retries of a request are used up. Default: no. */
-  readonly shouldRetry?: () => boolean;
-}
+/** The result of each item of a request whose response has only counted its successes. */
+export const COUNTED = Object.freeze({ success: true }) as AckResult;
 
 /** Acks on their way to the broker. */
-interface AckEntry extends BatchEntry<AckResult>, AckCallbacks {
+export interface AckEntry extends BatchEntry<AckResult> {
   /** The items as JSON, separated by commas. */
   readonly text: string;
   /** Whether every item is `completed`. */
   readonly isCompletion: boolean;
+  /** Whether {@link COUNTED} will do as the result of a success. */
+  readonly acceptsCounts?: boolean;
+  /** Whether to go on after the retries of a request are used up. Default: no. */
+  shouldRetry?(): boolean;
 }
 
 /** Sends the acks of one client. */
@@ -68,34 +66,21 @@ export class Acks {
   }
 
   /** Queues acks behind the earlier ones of the group. Undefined is queue mode. */
-  add(group: string | undefined, items: readonly AckItem[], callbacks: AckCallbacks): void {
-    const text =
-      items.length === 1
-        ? encodeAck(items[0]!)
-        : items.some((item) => item.jobMembers !== undefined)
-          ? items.map(encodeAck).join(',')
-          : JSON.stringify(items).slice(1, -1);
-    const isCompletion = items.every((item) => item.status === 'completed');
-    const { resolve, reject, refusal = NO_REFUSAL, shouldRetry = NO_RETRY } = callbacks;
-    const entry = {
-      text,
-      size: text.length,
-      count: items.length,
-      isCompletion,
-      resolve,
-      reject,
-      refusal,
-      shouldRetry,
-    };
+  add(group: string | undefined, leaseId: string | undefined, entry: AckEntry): void {
     // Order matters only among the acks of one lease, and those come from one request of workerd.
-    const key = ISOLATES_REQUESTS ? `${items[0]?.leaseId ?? mintId()} ${group}` : group;
+    const key = ISOLATES_REQUESTS ? `${leaseId ?? mintId()} ${group}` : group;
     (this.#batchers.get(key) ?? this.#createBatcher(key, group)).add(entry);
   }
 
   /** Acks `items` together, and resolves with their results. */
   send(group: string | undefined, items: readonly AckItem[]): Promise<AckResult[]> {
+    const text = encodeAcks(items);
     return new Promise((resolve, reject) =>
-      this.add(group, items, {
+      this.add(group, items[0]?.leaseId, {
+        text,
+        size: text.length,
+        count: items.length,
+        isCompletion: items.every((item) => item.status === 'completed'),
         resolve: (all, from) =>
           resolve(all.slice(from, from + items.length).map((it, index) => ({ ...it, index }))),
         reject,
@@ -109,30 +94,44 @@ export class Acks {
   }
 
   #createBatcher(key: string | undefined, group: string | undefined): Batcher<AckResult, AckEntry> {
-    const { http, platform } = this.#connection;
-    const head = group === undefined ? '' : `"consumerGroup":${JSON.stringify(group)},`;
     const batcher = new Batcher<AckResult, AckEntry>(
-      platform,
-      (entries) => {
-        const text = entries.map((entry) => entry.text).join(',');
-        // Any other status ends the lease, so its plain repeat would be reported as rejected.
-        const isSafe = entries.every((entry) => entry.isCompletion);
-        const request: Request = {
-          method: 'POST',
-          path: ACK_PATH,
-          acceptsLate: true,
-          isExpected: Array.isArray,
-          body: `{${head}"acknowledgments":[${text}]}`,
-          ...(isSafe ? { repeat: 'safe' } : { repeat: 'keyed', key: mintId() }),
-        };
-        const shouldRetry = (): boolean => entries.some((entry) => entry.shouldRetry?.());
-        return sendPersistently(http, request, RETRY_MS, shouldRetry);
-      },
+      this.#connection.platform,
+      (entries) => this.#request(group, entries),
       { onIdle: () => this.#batchers.delete(key) },
     );
     this.#batchers.set(key, batcher);
     return batcher;
   }
+
+  async #request(group: string | undefined, entries: readonly AckEntry[]): Promise<unknown> {
+    const head = group === undefined ? '' : `"consumerGroup":${JSON.stringify(group)},`;
+    const text = entries.map((entry) => entry.text).join(',');
+    // Any other status ends the lease, so its plain repeat would be reported as rejected.
+    const isSafe = entries.every((entry) => entry.isCompletion);
+    const shouldRetry = (): boolean => entries.some((entry) => entry.shouldRetry?.());
+    const send = (answer: string, isExpected: (body: unknown) => boolean): Promise<unknown> => {
+      const request: Request = {
+        method: 'POST',
+        path: ACK_PATH,
+        acceptsLate: true,
+        isExpected,
+        body: `{${head}${answer}"acknowledgments":[${text}]}`,
+        ...(isSafe ? { repeat: 'safe' } : { repeat: 'keyed', key: mintId() }),
+      };
+      return sendPersistently(this.#connection.http, request, RETRY_MS, shouldRetry);
+    };
+    const count = entries.reduce((sum, entry) => sum + entry.count, 0);
+    if (isSafe && count >= COUNTED_MIN && entries.every((entry) => entry.acceptsCounts)) {
+      const body = await send('"answer":"counts",', (it) => successesIn(it) !== undefined);
+      if (successesIn(body) === count) return Array<AckResult>(count).fill(COUNTED);
+    }
+    return send('', Array.isArray);
+  }
+}
+
+function successesIn(body: unknown): number | undefined {
+  const { success } = Object(body) as { success?: unknown };
+  return typeof success === 'number' ? success : undefined;
 }
 
 /** The ack of `target`. Throws `invalid_argument`. */
@@ -166,6 +165,12 @@ export function ackItem(
 export function encodeAck<Item extends AckItem>(item: Item): string {
   if (item.jobMembers === undefined) return JSON.stringify(item);
   return `${JSON.stringify({ ...item, jobMembers: undefined }).slice(0, -1)}${item.jobMembers}}`;
+}
+
+/** Acks as JSON, separated by commas. */
+export function encodeAcks(items: readonly AckItem[]): string {
+  if (items.some((item) => item.jobMembers !== undefined)) return items.map(encodeAck).join(',');
+  return JSON.stringify(items).slice(1, -1);
 }
 
 /** The group to name in a request; undefined for queue mode. */

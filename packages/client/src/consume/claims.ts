@@ -3,6 +3,7 @@
 
 import type { QueenError } from '../errors.ts';
 import { BusyMap } from '../platform/busy-map.ts';
+import { PlacedSet } from '../platform/placed-set.ts';
 import type { AckItem } from './acks.ts';
 import type { AckStatus, Message } from './message.ts';
 
@@ -20,11 +21,15 @@ export interface ClaimHolder {
   whenAcked(): Promise<void>;
 }
 
+const NO_CLAIMS: Claim[] = [];
+const NO_TOKENS: readonly string[] = [];
+
 /** The claims that share a lease id, or in pop mode the one claim of a receipt. */
 export class Lease {
-  readonly claims: Claim[] = [];
-  /** Its keys in {@link Claims}: the lease id, or each receipt so far. */
-  readonly tokens: string[] = [];
+  claims: Claim[] = NO_CLAIMS;
+  /** Its keys in {@link Claims} once that has indexed it: the lease id, or each receipt so far. */
+  tokens: string[] | undefined;
+  placeInSet = -1;
   /** Claims that have not ended. */
   openCount = 0;
   #byPartition: Map<string, Claim> | undefined;
@@ -63,8 +68,8 @@ export class Claim {
   runningJob: Message | undefined;
   /** For the jobs whose batch handler runs now, by transaction id: whether an ack has said that a result follows. */
   runningBatch: Map<string, boolean> | undefined;
-  /** The latest automatic ack with a job's result, while it is in flight. No other ack may overtake it. Never rejects. */
-  storing: Promise<void> | undefined;
+  /** The automatic acks with a job's result that are in flight. No other ack may overtake them. */
+  storingCount = 0;
   /** Why the ack with a job's result failed. A later ack would complete that job without it. */
   resultFailure: QueenError | undefined;
   /** Messages whose loss was reported. */
@@ -84,7 +89,10 @@ export class Claim {
   neededLeaseMs: number | undefined;
   /** Tells whoever renews the claim that this is no longer needed. */
   onEnd: (() => void) | undefined;
+  /** When its lease ends, by the client's clock. NaN until that is known. */
+  endsAtMs = NaN;
   isEnded = false;
+  #stored: PromiseWithResolvers<void> | undefined;
 
   constructor(messages: Message[], lease: Lease) {
     const first = messages[0]!;
@@ -92,7 +100,9 @@ export class Claim {
     this.lease = lease;
     this.token = first.leaseId;
     this.isAckedByLease = first.receipt === undefined;
-    lease.claims.push(this);
+    // A first push would make room for 17.
+    if (lease.claims === NO_CLAIMS) lease.claims = Array.of<Claim>(this);
+    else lease.claims.push(this);
     lease.openCount += 1;
   }
 
@@ -121,14 +131,17 @@ export class Claim {
     return rest;
   }
 
-  /** Sets {@link storing}. Returns what to call when the ack has its outcome. */
-  beginStoring(): () => void {
-    let end!: () => void;
-    const storing = (this.storing = new Promise((resolve) => (end = resolve)));
-    return () => {
-      if (this.storing === storing) this.storing = undefined;
-      end();
-    };
+  /** One of the acks in {@link storingCount} has its outcome. */
+  endStoring(): void {
+    this.storingCount -= 1;
+    if (this.storingCount > 0) return;
+    this.#stored?.resolve();
+    this.#stored = undefined;
+  }
+
+  /** Resolves when {@link storingCount} next falls to 0. */
+  whenStored(): Promise<void> {
+    return (this.#stored ??= Promise.withResolvers()).promise;
   }
 
   lose(error: QueenError): void {
@@ -141,16 +154,36 @@ export class Claim {
 /** The claims of all workers of a client, by lease id or receipt. */
 export class Claims {
   readonly #byToken = new BusyMap<string, Lease>();
+  /** Most leases end before anything looks for one, so they are indexed on demand. */
+  readonly #unindexed = new PlacedSet<Lease>();
 
-  /** Makes a claim known under its present token. Earlier tokens keep leading to it. */
-  register({ token, lease }: Claim): void {
-    if (lease.tokens.at(-1) === token) return;
-    lease.tokens.push(token);
-    this.#byToken.set(token, lease);
+  /** Makes the claim of a pop known. */
+  register({ lease }: Claim): void {
+    this.#unindexed.add(lease);
+  }
+
+  /** Gives a claim its new receipt. Earlier ones keep leading to it. */
+  replaceToken(claim: Claim, token: string): void {
+    this.#index();
+    claim.token = token;
+    if (claim.isEnded) return;
+    claim.lease.tokens!.push(token);
+    this.#byToken.set(token, claim.lease);
+  }
+
+  #index(): void {
+    if (this.#unindexed.size === 0) return;
+    for (const lease of Array.from(this.#unindexed)) {
+      const { token } = lease.claims[0]!;
+      this.#unindexed.delete(lease);
+      lease.tokens = [token];
+      this.#byToken.set(token, lease);
+    }
   }
 
   /** The claims that the broker should still have. */
   held(): Claim[] {
+    this.#index();
     const leases = [...new Set(this.#byToken.values())];
     return leases.flatMap(({ claims }) => claims.filter((claim) => claim.isHeld));
   }
@@ -161,7 +194,10 @@ export class Claims {
     const { lease } = claim;
     claim.isEnded = true;
     lease.openCount -= 1;
-    if (lease.openCount === 0) for (const token of lease.tokens) this.#byToken.delete(token);
+    if (lease.openCount === 0) {
+      this.#unindexed.delete(lease);
+      for (const token of lease.tokens ?? NO_TOKENS) this.#byToken.delete(token);
+    }
     claim.onEnd?.();
   }
 
@@ -174,6 +210,7 @@ export class Claims {
     send: () => Promise<Result>,
     isAccepted: (result: Result, position: number) => boolean,
   ): Promise<Result> {
+    this.#index();
     if (this.#byToken.size === 0) return send();
     const claims = items.map((it) => this.#byToken.get(it.leaseId ?? '')?.claimOf(it.partitionId));
     const held = [...new Set(claims)].filter((claim) => claim !== undefined);
@@ -188,7 +225,7 @@ export class Claims {
     }
     const run = async (): Promise<Result> => {
       for (const claim of held) {
-        if (claim.storing !== undefined) await claim.storing;
+        if (claim.storingCount > 0) await claim.whenStored();
         if (claim.resultFailure !== undefined) throw claim.loss ?? claim.resultFailure;
       }
       const renewals = held.flatMap((claim) => claim.renewing ?? []);

@@ -191,7 +191,7 @@ export class Consumers {
 
   /** Ends every worker without waiting for its handlers, and gives their messages back. Never rejects. */
   async abandonAll(reason: QueenError): Promise<void> {
-    const held = this.claims.held().filter((claim) => claim.storing === undefined);
+    const held = this.claims.held().filter((claim) => claim.storingCount === 0);
     for (const worker of this.#workers) worker.abandon(reason);
     if (held.length > 0) await this.#giveBack(held);
   }

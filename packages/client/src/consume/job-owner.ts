@@ -6,8 +6,8 @@ import { messageOf } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import type { Jobs } from '../features/jobs/jobs.ts';
 import { Persistence } from '../http/persistence.ts';
-import { BusySet } from '../platform/busy-map.ts';
 import { mintId } from '../platform/ids.ts';
+import { PlacedSet } from '../platform/placed-set.ts';
 import type { Acks } from './acks.ts';
 import { claimsOf } from './claims.ts';
 import type { Claim, Claims } from './claims.ts';
@@ -52,7 +52,7 @@ export abstract class JobOwner implements JobHost {
   readonly leaseAcks: LeaseAcks = new LeaseAcks(this);
   isStopping = false;
   /** Jobs from their delivery until their acks are confirmed. */
-  protected readonly jobs = new BusySet<Job>();
+  protected readonly jobs = new PlacedSet<Job>();
   protected readonly persistence: Persistence;
   /** False in pop mode, and before the first delivery. */
   protected isOrdered = false;

@@ -66,18 +66,19 @@ export class Job implements ClaimHolder, ContextOwner {
   readonly messageCount: number;
   /** The partition that no other job may work on meanwhile; undefined in pop mode. */
   readonly exclusivePartition: string | undefined;
-  /** When it arrived, if its worker leases more partitions than it has slots. */
+  /** When it arrived, if its worker leases more than it has slots for. */
   readonly prefetchedAtMs: number | undefined;
   /** Messages that were handed to the handler or found invalid. */
   startedCount = 0;
   isRecalled = false;
+  placeInSet = -1;
   readonly #host: JobHost;
   readonly #pauseEpoch: number;
   readonly #times: Times;
   #cancellations: Cancellations | undefined;
   /** A claim whose unstarted messages are given back once the acks of the others have their results. */
   #unfinished: Claim | undefined;
-  #context: Context = new Context(this);
+  #ownContext: Context | undefined;
   /** The first message of the handler's latest call. */
   #running: Message | undefined;
   /** Acks without a result, plus one until the job ends. */
@@ -95,15 +96,25 @@ export class Job implements ClaimHolder, ContextOwner {
     this.claims = claims;
     this.messageCount = claims.length * messages.length;
     this.exclusivePartition = isOrdered ? messages[0]!.partitionId : undefined;
-    this.prefetchedAtMs = isOrdered ? times.prefetchedAtMs : undefined;
+    this.prefetchedAtMs = times.prefetchedAtMs;
     for (const claim of claims) claim.holder = this;
+  }
+
+  get #context(): Context {
+    return (this.#ownContext ??= new Context(this));
   }
 
   /** Resolves when the handler is done with the job; {@link end} must follow. Never rejects. */
   run(): Promise<void> {
-    return this.exclusivePartition === undefined
-      ? this.#runShared()
-      : this.#runOrdered(this.claims[0]!);
+    const claim = this.claims[0]!;
+    if (this.exclusivePartition !== undefined) return this.#runOrdered(claim);
+    // The usual case of #runShared, without its promises.
+    const isPlain = this.claims.length === 1 && this.#host.settings.schema === undefined;
+    if (!isPlain || claim.confirm?.() !== undefined || !this.#mayHandle(claim))
+      return this.#runShared();
+    const span = { claim, from: 0, to: 1 };
+    this.startedCount = 1;
+    return this.#handle([span]).then((failure) => failure && this.#fail(span, failure));
   }
 
   /** Stops the renewals. The acks may still be in flight. */
@@ -287,7 +298,7 @@ export class Job implements ClaimHolder, ContextOwner {
     const attempt =
       jobId === undefined
         ? undefined
-        : new Attempt(this.#host, jobId, spans[0]!, (this.#context = new Context(this)));
+        : new Attempt(this.#host, jobId, spans[0]!, (this.#ownContext = new Context(this)));
     let failure: Failure | undefined;
     const batch = !each && isJobSpan(spans[0]!) ? new JobBatch(this.#host, spans) : undefined;
     try {
@@ -296,7 +307,7 @@ export class Job implements ClaimHolder, ContextOwner {
         ? this.#call(input, batch)
         : this.#attempt(attempt, input));
       this.#isInHandler = false;
-      if (attempt !== undefined) this.#context = new Context(this);
+      if (attempt !== undefined) this.#ownContext = undefined;
       else if (this.isRecalled) throw GIVE_BACK;
       if (result === SUSPENDED) return undefined;
       if (result === CANCELLED) {
@@ -308,7 +319,7 @@ export class Job implements ClaimHolder, ContextOwner {
       const error = this.isRecalled ? GIVE_BACK : thrown;
       this.#isInHandler = false;
       failure = { error };
-      if (attempt !== undefined) this.#context = new Context(this);
+      if (attempt !== undefined) this.#ownContext = undefined;
       await this.#host.pauses.after(error, [input].flat());
       if (error !== GIVE_BACK) await this.#reportFailure(input, error);
     }
@@ -361,7 +372,7 @@ export class Job implements ClaimHolder, ContextOwner {
       return handler(input as never, this.#context);
     // A timeout aborts the signal of one call only.
     const context =
-      own ?? (timeoutMs === undefined ? this.#context : (this.#context = new Context(this)));
+      own ?? (timeoutMs === undefined ? this.#context : (this.#ownContext = new Context(this)));
     const plain = (): unknown => handler(input as never, context);
     const { timers } = connection.settings;
     const onAbandoned = (reason: QueenError): void =>

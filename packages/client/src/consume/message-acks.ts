@@ -5,8 +5,8 @@ import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
 import { NO_RESULT, isJobMessage } from '../features/jobs/own-acks.ts';
 import { refusedResult } from '../features/jobs/values.ts';
-import { ackItem } from './acks.ts';
-import type { AckItem, Acks } from './acks.ts';
+import { ackItem, COUNTED, encodeAcks } from './acks.ts';
+import type { AckEntry, AckItem, Acks } from './acks.ts';
 import type { Claim } from './claims.ts';
 import type { Listeners } from './events.ts';
 import { ackOf } from './failure.ts';
@@ -55,6 +55,8 @@ export interface AckHost {
 
 /** Sends acks and reports their results. */
 export class MessageAcks {
+  /** Whether it has sent a completion. */
+  hasCompleted = false;
   readonly #host: AckHost;
 
   constructor(host: AckHost) {
@@ -62,48 +64,14 @@ export class MessageAcks {
   }
 
   /** Does not wait: the batcher keeps the order. */
-  send({ claim, from, to }: Span, verdict: Verdict): void {
-    const host = this.#host;
-    const { status, jobMembers } = verdict;
-    const messages = claim.messages.slice(from, to);
-    const holder = claim.holder!;
-    const { timers } = host.connection.settings;
-    const startMs = timers.now();
-    const onStored = jobMembers === undefined ? undefined : claim.beginStoring();
-    holder.openAck();
-    const isFinal = status === 'completed' && !jobMembers && messages[0]?.receipt !== undefined;
-    const send = (): void => {
-      // The broker gives the first error of a partition to those that have none.
-      const items = messages.map((message, i) =>
-        ackItem(message, status, i === 0 ? verdict : undefined),
-      );
-      if (jobMembers !== undefined) items[0]!.jobMembers = jobMembers;
-      if (isFinal)
-        for (const [i, item] of items.entries())
-          if (isJobMessage(messages[i]!)) item.jobMembers = NO_RESULT;
-      host.acks.add(host.settings.group, items, {
-        refusal: () => (verdict.isOfResult ? undefined : claim.resultFailure),
-        shouldRetry: () => !host.isStopping && mayStillAck(claim, timers.now() - startMs),
-        resolve: (results, first) => {
-          for (let i = 0; i < messages.length; i += 1) {
-            const result = results[first + i]!;
-            claim.isReleaseConfirmed ||= result.leaseReleased;
-            if (!result.success) this.#onRejected(claim, messages[i]!, verdict, result);
-            else if (status === 'completed') host.listeners.emit('completed', messages[i]!);
-          }
-          onStored?.();
-          holder.closeAck();
-        },
-        reject: (failure) => {
-          if (jobMembers !== undefined) this.#onResultFailure({ claim, from, to }, failure);
-          for (const message of messages) this.#reportAck(message, failure);
-          onStored?.();
-          holder.closeAck();
-        },
-      });
-    };
-    if (claim.renewing === undefined) send();
-    else void claim.renewing.then(send);
+  send(span: Span, verdict: Verdict): void {
+    const { claim } = span;
+    const ack = new AutomaticAck(this.#host, this, span, verdict);
+    if (verdict.jobMembers !== undefined) claim.storingCount += 1;
+    this.hasCompleted ||= ack.isCompletion;
+    claim.holder!.openAck();
+    if (claim.renewing === undefined) ack.queue();
+    else void claim.renewing.then(() => ack.queue());
   }
 
   /** Emits `leaseLost`, once for each message. */
@@ -117,7 +85,7 @@ export class MessageAcks {
   }
 
   /** The jobs behind this one run again. A result that the broker has refused fails its attempt. */
-  #onResultFailure(span: Span, cause: QueenError): void {
+  onResultFailure(span: Span, cause: QueenError): void {
     const { claim } = span;
     if (claim.resultFailure !== undefined) return;
     const error = refusedResult(cause);
@@ -127,7 +95,7 @@ export class MessageAcks {
       this.send(span, { status: ackOf(error).status, error, isOfResult: true });
   }
 
-  #onRejected(claim: Claim, message: Message, verdict: Verdict, result: AckResult): void {
+  onRejected(claim: Claim, message: Message, verdict: Verdict, result: AckResult): void {
     // What could not be given back after a loss is back already.
     if (verdict.mayBeRepeat || (verdict.status === 'retry' && claim.loss !== undefined)) return;
     const text = `the broker rejected the ack: ${result.error}`;
@@ -137,10 +105,11 @@ export class MessageAcks {
     // The record of a job tells what became of it.
     if (verdict.jobMembers !== undefined) return;
     const code = result.code ?? 'ack_rejected';
-    this.#reportAck(message, new QueenError(code, text, { status: 200, results: [result] }));
+    const results = [{ ...result, transactionId: message.transactionId }];
+    this.reportAck(message, new QueenError(code, text, { status: 200, results }));
   }
 
-  #reportAck(message: Message, error: QueenError): void {
+  reportAck(message: Message, error: QueenError): void {
     const { connection, settings } = this.#host;
     const { partition, transactionId } = message;
     const fields = { queue: settings.queue, partition, transactionId, code: error.code };
@@ -148,5 +117,95 @@ export class MessageAcks {
       connection.log('error', `an ack failed: ${messageOf(cause)}`, fields);
     if (settings.onAckError === undefined) log(error);
     else (async () => settings.onAckError?.(message as Message<never>, error))().catch(log);
+  }
+}
+
+/** The ack of one span, until it has its results. */
+class AutomaticAck implements AckEntry {
+  text = '';
+  size = 0;
+  readonly count: number;
+  readonly isCompletion: boolean;
+  readonly acceptsCounts = true;
+  readonly #host: AckHost;
+  readonly #reports: MessageAcks;
+  readonly #span: Span;
+  readonly #verdict: Verdict;
+  readonly #startMs: number;
+
+  constructor(host: AckHost, reports: MessageAcks, span: Span, verdict: Verdict) {
+    this.#host = host;
+    this.#reports = reports;
+    this.#span = span;
+    this.#verdict = verdict;
+    this.count = Math.min(span.to, span.claim.messages.length) - span.from;
+    this.isCompletion = verdict.status === 'completed';
+    this.#startMs = host.connection.settings.timers.now();
+  }
+
+  queue(): void {
+    this.text = this.#encode();
+    this.size = this.text.length;
+    this.#host.acks.add(this.#host.settings.group, this.#span.claim.token, this);
+  }
+
+  refusal(): QueenError | undefined {
+    return this.#verdict.isOfResult ? undefined : this.#span.claim.resultFailure;
+  }
+
+  shouldRetry(): boolean {
+    const elapsedMs = this.#host.connection.settings.timers.now() - this.#startMs;
+    return !this.#host.isStopping && mayStillAck(this.#span.claim, elapsedMs);
+  }
+
+  resolve(results: readonly AckResult[], first: number): void {
+    const { claim, from } = this.#span;
+    const { listeners } = this.#host;
+    const isObserved = this.isCompletion && listeners.has('completed');
+    for (let i = 0; i < this.count; i += 1) {
+      const result = results[first + i]!;
+      const message = claim.messages[from + i]!;
+      claim.isReleaseConfirmed ||=
+        result === COUNTED ? message === claim.messages.at(-1) : result.leaseReleased;
+      if (!result.success) this.#reports.onRejected(claim, message, this.#verdict, result);
+      else if (isObserved) listeners.emit('completed', message);
+    }
+    this.#close();
+  }
+
+  reject(failure: QueenError): void {
+    const { claim, from, to } = this.#span;
+    if (this.#verdict.jobMembers !== undefined) this.#reports.onResultFailure(this.#span, failure);
+    for (const message of claim.messages.slice(from, to)) this.#reports.reportAck(message, failure);
+    this.#close();
+  }
+
+  #close(): void {
+    const { claim } = this.#span;
+    if (this.#verdict.jobMembers !== undefined) claim.endStoring();
+    claim.holder!.closeAck();
+  }
+
+  #encode(): string {
+    const { claim, from, to } = this.#span;
+    const verdict = this.#verdict;
+    const { status, jobMembers } = verdict;
+    const first = claim.messages[from];
+    if (this.isCompletion && this.count === 1) {
+      const { receipt, transactionId, partitionId, leaseId } = first!;
+      // A receipt names its message. Neither it nor the broker's ids need escapes.
+      const name =
+        receipt === undefined
+          ? `"transactionId":${JSON.stringify(transactionId)},"partitionId":"${partitionId}","leaseId":"${leaseId}"`
+          : `"leaseId":"${receipt}"`;
+      const members = jobMembers ?? (receipt && isJobMessage(first!) ? NO_RESULT : '');
+      return `{${name},"status":"completed"${members}}`;
+    }
+    // The broker gives the first error of a partition to those that have none.
+    const items = claim.messages
+      .slice(from, to)
+      .map((message, i) => ackItem(message, status, i === 0 ? verdict : undefined));
+    if (jobMembers !== undefined) items[0]!.jobMembers = jobMembers;
+    return encodeAcks(items);
   }
 }

@@ -1,4 +1,4 @@
-// How many partitions a worker leases beyond its free slots. With handlers that are faster than a pop, the slots
+// How many partitions, or in pop mode messages, a worker leases beyond its free slots. With handlers that are faster than a pop, the slots
 // would otherwise be idle for most of each round trip. With slow handlers the result is 0, which leaves the
 // partitions to other workers.
 
@@ -39,9 +39,10 @@ export class Prefetch {
     this.#jobMs += (durationMs - this.#jobMs) * Math.max(JOB_WEIGHT, 1 / this.#jobCount);
   }
 
-  /** Only for pops that went with an ack by lease: they do not wait, and their broker can take a partition back. */
+  /** Only for pops that have not waited for messages, of a worker that sends the acks itself. */
   notePop(durationMs: number): void {
-    this.#popMs += (durationMs - this.#popMs) * (this.#popMs === 0 ? 1 : POP_WEIGHT);
+    this.#popMs +=
+      (Math.min(durationMs, HORIZON_MS_MAX) - this.#popMs) * (this.#popMs === 0 ? 1 : POP_WEIGHT);
   }
 
   /** The handlers have become slower than the measurements say. */

@@ -50,8 +50,9 @@ export class Renewals {
     for (const claim of ordered.length === claims.length ? [] : claims) {
       const { receipt, remainingMs = FALLBACK_LEASE_MS } = claim.messages[0]!;
       if (receipt === undefined) continue;
-      if (!byWindow.has(remainingMs)) byWindow.set(remainingMs, []);
-      byWindow.get(remainingMs)!.push(claim);
+      const group = byWindow.get(remainingMs);
+      if (group === undefined) byWindow.set(remainingMs, [claim]);
+      else group.push(claim);
     }
     for (const [remainingMs, group] of byWindow) {
       const renew: Renew = (...args) => this.#renewReceipts(...args);
@@ -137,8 +138,7 @@ export class Renewals {
     }
     const { receipt, visibleAt, remainingMs } = result;
     Object.assign(claim.messages[0]!, { receipt, leaseId: receipt, visibleAt, remainingMs });
-    claim.token = receipt;
-    if (!claim.isEnded) this.#claims.register(claim);
+    this.#claims.replaceToken(claim, receipt);
     return remainingMs;
   }
 }

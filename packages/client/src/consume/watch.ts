@@ -48,9 +48,10 @@ export class Watch {
   readonly #settings: RenewalSettings;
   readonly #renew: Renew;
   readonly #deliveredAtMs: number;
-  /** When each claim ends, and those whose end no renewal can move. Empty until the lease length is known. */
-  readonly #endsAtMs = new Map<Claim, number>();
+  /** The claims whose end no renewal can move. */
   readonly #capped = new Set<Claim>();
+  /** Whether the claims have their `endsAtMs`. */
+  #areEndsKnown = false;
   #openCount: number;
   #leaseMs = FALLBACK_LEASE_MS;
   #renewedAtMs: number;
@@ -89,7 +90,7 @@ export class Watch {
       this.#lateRenewal ?? (this.#now() < this.#nextEndMs ? undefined : this.#renewLate());
     const leaseMs = (): number => {
       void this.#findLeaseMs();
-      return this.#endsAtMs.size === 0 ? Infinity : this.#leaseMs;
+      return this.#areEndsKnown ? this.#leaseMs : Infinity;
     };
     const awaitRenewal = async (): Promise<void> => {
       await this.#lookup;
@@ -105,7 +106,8 @@ export class Watch {
 
   start(leaseMs: number): void {
     this.#leaseMs = leaseMs;
-    for (const claim of this.#claims) this.#endsAtMs.set(claim, this.#deliveredAtMs + leaseMs);
+    this.#areEndsKnown = true;
+    for (const claim of this.#claims) claim.endsAtMs = this.#deliveredAtMs + leaseMs;
     this.#armExpiry();
     this.#renewAt(this.#deliveredAtMs + this.#intervalMs);
   }
@@ -144,8 +146,9 @@ export class Watch {
     this.#cancelExpiry?.();
     let nextMs = Infinity;
     const nowMs = this.#now();
-    for (const [claim, endMs] of this.#endsAtMs) {
-      if (!claim.isHeld) continue;
+    for (const claim of this.#claims) {
+      const endMs = claim.endsAtMs;
+      if (!claim.isHeld || Number.isNaN(endMs)) continue;
       nextMs = Math.min(nextMs, endMs);
       if (endMs > nowMs) claim.neededLeaseMs = undefined;
     }
@@ -160,9 +163,8 @@ export class Watch {
 
   #loseEnded(nowMs: number): void {
     const error = leaseLost('the lease expired before it could be renewed');
-    for (const [claim, endMs] of this.#endsAtMs) {
-      if (claim.isHeld && endMs <= nowMs) claim.lose(error);
-    }
+    for (const claim of this.#claims)
+      if (claim.isHeld && claim.endsAtMs <= nowMs) claim.lose(error);
     this.#armExpiry();
   }
 
@@ -184,7 +186,7 @@ export class Watch {
   async #renewIfEnded(): Promise<void> {
     await this.#findLeaseMs();
     await this.#renewal;
-    const hasEnded = this.#endsAtMs.size === 0 || this.#now() >= this.#nextEndMs;
+    const hasEnded = !this.#areEndsKnown || this.#now() >= this.#nextEndMs;
     if (hasEnded && this.#settings.isEnabled) await this.#renewNow();
   }
 
@@ -219,8 +221,9 @@ export class Watch {
       const remainingMs = await this.#renew(held, this.#leaseMs, timeoutMs);
       for (const [i, claim] of held.entries()) {
         if (remainingMs[i] === 0) this.#capped.add(claim);
-        else this.#endsAtMs.set(claim, sentAtMs + remainingMs[i]!);
+        else claim.endsAtMs = sentAtMs + remainingMs[i]!;
       }
+      this.#areEndsKnown = true;
       this.#renewedAtMs = sentAtMs;
       this.#armExpiry();
       return sentAtMs + this.#intervalMs;

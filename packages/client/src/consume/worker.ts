@@ -126,12 +126,15 @@ export class Worker extends JobOwner implements SlotsHost {
     return (this.settings.concurrency ?? this.settings.partitions ?? 1) + this.overrunCount;
   }
 
-  /** Partitions to lease beyond the capacity. Sizes that the application has chosen are kept. */
+  /** Partitions, or in pop mode messages, to lease beyond the capacity. Sizes that the application has chosen are kept. */
   get #aheadCount(): number {
     const { concurrency = 1, partitions, partition, limit, autopilot } = this.settings;
     const isSized = (partitions ?? partition ?? limit) !== undefined || autopilot === false;
-    if (isSized || concurrency === 1 || !this.isOrdered) return 0;
-    return this.connection.forms.leaseAcks.isUsable ? this.#prefetch.count(concurrency) : 0;
+    const { each, batch } = this.settings;
+    const mayPrefetch = this.isOrdered
+      ? this.connection.forms.leaseAcks.isUsable
+      : each === true && batch === undefined;
+    return isSized || concurrency === 1 || !mayPrefetch ? 0 : this.#prefetch.count(concurrency);
   }
 
   get #freeSlots(): number {
@@ -224,7 +227,9 @@ export class Worker extends JobOwner implements SlotsHost {
         this.jobsOf(messages, settings, this.#hasPrefetched ? timers.now() : undefined),
       );
       if (jobs.length > 0) {
-        if (hasAcks) this.#prefetch.notePop(timers.now() - startedAtMs);
+        // A long poll that comes back full has hardly waited.
+        if (hasAcks || (this.#wasFull && this.messageAcks.hasCompleted))
+          this.#prefetch.notePop(timers.now() - startedAtMs);
         this.#takenCount += messages.length;
         for (const job of jobs) this.#slots.add(job);
       } else if (messages.length > 0 || hasAcks || changes !== undefined) {

@@ -20,7 +20,7 @@ export interface BatchEntry<Result> {
   /** Must not throw. */
   reject(error: QueenError): void;
   /** Asked just before the entry is sent. With an error it is rejected instead. */
-  readonly refusal?: () => QueenError | undefined;
+  refusal?(): QueenError | undefined;
 }
 
 /** Sends one request and resolves with the response body: a result per item. */

@@ -318,6 +318,7 @@ export class HttpClient {
     if (body !== undefined)
       headers['content-type'] =
         typeof body === 'string' ? 'application/json' : 'application/x-queen-push';
+    if (wantsBytes === true) headers['accept'] = 'application/x-queen-pop; version=2, */*';
     if (request.acceptsLate === true) headers['queen-accept-late'] = 'true';
     if (request.hold !== undefined) headers['queen-log-hold'] = request.hold;
     if (request.lastEventId !== undefined) headers['last-event-id'] = request.lastEventId;

@@ -5,7 +5,6 @@ import type { Settings } from '../core/options.ts';
 import type { QueenError } from '../errors.ts';
 import { backoffMs } from '../platform/time.ts';
 import { askedPauseMs } from './failures.ts';
-import type { Request } from './http-client.ts';
 import type { Nodes } from './nodes.ts';
 
 const BACKOFF_MS_MAX = 30_000;
@@ -31,7 +30,11 @@ export class Retries {
   #throttledCount = 0;
   #unauthorizedCount = 0;
 
-  constructor(settings: Settings, nodes: Nodes, keys: Pick<Request, 'affinityKey' | 'stickyKey'>) {
+  constructor(
+    settings: Settings,
+    nodes: Nodes,
+    keys: { readonly affinityKey?: string; readonly stickyKey?: string },
+  ) {
     this.#settings = settings;
     this.#nodes = nodes;
     this.#urls = nodes.order(keys.affinityKey, keys.stickyKey);

@@ -38,9 +38,9 @@ export function timestamp(value: string | Date): string {
 
 /** Refuses keys that are not in `known`, so that a misspelt option does not go unnoticed. */
 export function knownKeys(what: string, options: object, known: readonly string[]): void {
-  const unknown = Object.keys(options).find((key) => !known.includes(key));
-  if (unknown === undefined) return;
-  throw invalidArgument(`${what} has no option "${unknown}"; it has ${known.join(', ')}`);
+  for (const key of Object.keys(options))
+    if (!known.includes(key))
+      throw invalidArgument(`${what} has no option "${key}"; it has ${known.join(', ')}`);
 }
 
 /** One item or a list of them, as a list. */

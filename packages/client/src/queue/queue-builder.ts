@@ -25,7 +25,7 @@ import { pop } from '../consume/pop.ts';
 import type { PopResult } from '../consume/pop.ts';
 import type { ClientParts } from '../core/client-parts.ts';
 import { invalidArgument, QueenError } from '../errors.ts';
-import { JobHandle } from '../features/jobs/handle.ts';
+import type { JobHandle } from '../features/jobs/handle.ts';
 import { submitJob } from '../features/jobs/submit.ts';
 import type { SubmitOptions } from '../features/jobs/encode.ts';
 import type { RequestOptions } from '../features/request/requests.ts';
@@ -169,15 +169,23 @@ export class QueueBuilder<
    * const job = await queen.queue<Report>('reports').submit<string>({ month: 5 });
    * const url = await job.result();
    */
-  async submit<Result = unknown>(
+  submit<Result = unknown>(
     payload: Input,
     options: SubmitOptions = {},
   ): Promise<JobHandle<Result>> {
-    if (this.#buffer !== undefined)
-      throw invalidArgument('submit() resolves when the job is stored: remove buffer()');
-    const settings = { ...this.settings, queue: this.#queue };
-    const { id, created } = await submitJob(this.#parts, settings, payload, options);
-    return new JobHandle(this.#parts, id, created);
+    // Not an async function, which would cost each job a further promise.
+    try {
+      if (this.#buffer !== undefined)
+        throw invalidArgument('submit() resolves when the job is stored: remove buffer()');
+      return submitJob(
+        this.#parts,
+        { queue: this.#queue, settings: this.settings },
+        payload,
+        options,
+      );
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   /**

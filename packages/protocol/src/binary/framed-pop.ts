@@ -16,9 +16,12 @@ import type { BlockSpan, Claim, PopOutcome } from '../commands/outcomes.ts';
 import { Calendar } from '../features/clock/calendar.ts';
 import { showJobRuns, showJobSteps } from '../features/jobs/marks.ts';
 import { showAttempts } from '../messaging/pop/attempts.ts';
+import { popModeOf, PopReceipts } from '../messaging/pop-mode/pop-receipts.ts';
+import type { ReceiptSigner } from '../messaging/pop-mode/receipt.ts';
 import { FRAME_FLAG, FRAME_ID_SIZE, MAGIC } from './format.ts';
 
 const VERSION = 1;
+const POP_MODE_VERSION = 2;
 const CODEC_NONE = 0;
 const HEX_DIGITS = encodeUtf8('0123456789abcdef');
 
@@ -51,8 +54,8 @@ interface OpenRecord extends OpenSpan {
 }
 
 /**
- * Returns the body of a 200, or undefined where the response must be JSON: for an empty pop, for conflation
- * and pop mode, which have fields that frames lack, and for messages that are encrypted or have headers,
+ * Returns the body of a 200, or undefined where the response must be JSON: for an empty pop, for conflation,
+ * which has fields that frames lack, for pop mode without `source.signer` or beside ordered groups, and for messages that are encrypted or have headers,
  * which clients may not be able to read. Throws CodecError when a stored block is damaged.
  * @param source.queue the queue of the path; `""` on the discovery route.
  * @param source.sideKeys further members of the JSON object at the start of the body.
@@ -64,13 +67,15 @@ export function renderFramedPop(
     readonly queue: string;
     readonly calendar?: Calendar;
     readonly sideKeys?: object | undefined;
+    readonly signer?: ReceiptSigner | undefined;
   },
 ): Uint8Array | undefined {
   const { claims } = outcome;
-  const { calendar = Calendar.UNCORRECTED } = source;
+  const { calendar = Calendar.UNCORRECTED, signer } = source;
   if (claims.length === 0 || outcome.conflation || outcome.conflationConflict) return undefined;
-  const lease = outcome.autoAck ? '' : formatUuid(outcome.leaseId);
-  if (claims.some((claim) => claim.handouts !== undefined)) return undefined;
+  const mode = popModeOf(claims);
+  if (mode === 'mixed' || (mode === 'pop' && signer === undefined)) return undefined;
+  const lease = outcome.autoAck || mode ? '' : formatUuid(outcome.leaseId);
   const sideKeys = encodeUtf8(
     JSON.stringify({
       frames: true,
@@ -79,6 +84,7 @@ export function renderFramedPop(
       jobSteps: showJobSteps(claims),
       filtered: outcome.filtered && true,
       holdsSlots: outcome.holdsSlots,
+      receipts: mode && new PopReceipts(outcome, signer!, calendar).runs(),
       ...source.sideKeys,
     }),
   );
@@ -87,7 +93,7 @@ export function renderFramedPop(
   const fixedSize = claims.length * CLAIM_HEAD_SIZE + outcome.messageCount * MINTED_HEAD_SIZE;
   const writer = new ByteWriter({ capacity: headSize + fixedSize + spans.sizeMax });
   writer.u32(MAGIC.POP);
-  writer.u8(VERSION);
+  writer.u8(mode ? POP_MODE_VERSION : VERSION);
   writer.u32(sideKeys.length);
   writer.raw(sideKeys);
   for (const text of [source.queue, lease, outcome.group]) writeText(writer, text);
@@ -135,15 +141,19 @@ function producerOf({ producerSub: sub }: BlockReader): Producer {
 }
 
 function writeClaimHead(writer: ByteWriter, claim: Claim): void {
-  const first = claim.spans[0]!;
-  const last = claim.spans[claim.spans.length - 1]!;
+  // In pop mode, redeliveries come in any order.
+  let [first, end] = [Infinity, 0];
+  for (const span of claim.spans) {
+    first = Math.min(first, span.baseOffset + span.first);
+    end = Math.max(end, span.baseOffset + span.first + span.count);
+  }
   const start = writer.reserve(8);
   writeText(writer, claim.partition);
   const at = writer.reserve(24);
   const { view } = writer;
   setU64(view, start, claim.partitionNumber);
-  setU64(view, at, first.baseOffset + first.first);
-  setU64(view, at + 8, last.baseOffset + last.first + last.count - 1);
+  setU64(view, at, first);
+  setU64(view, at + 8, end - 1);
   view.setUint32(at + 16, claim.deliveryAttempt, true);
   view.setUint32(at + 20, claim.spans.length, true);
 }

@@ -86,6 +86,11 @@ export class SentObject<Name extends string> {
     return true;
   }
 
+  /** Where the fields of the present object are, by their positions among the names. */
+  get spans(): MemberSpans {
+    return this.#spans;
+  }
+
   has(name: Name): boolean {
     return !this.#spans.isNone(this.#scanner.bytes, this.#names.indexOf(name));
   }

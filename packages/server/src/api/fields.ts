@@ -24,7 +24,7 @@ export const Lost = z
   );
 
 /** Identifies one delivery of a message in pop mode. */
-export const Receipt = z.string().regex(/^r1\.\d+\.[\w-]+\.[\w-]{22}$/);
+export const Receipt = z.string().regex(/^r1\.\d+\.[\w-]+\.[\w-]{22}(?:\.\d+)?$/);
 
 /** The id of a partition: a UUID text. Routes that take one also take the decimal number in it. */
 export const PartitionId = Uuid.describe(

@@ -18,6 +18,7 @@ import { NO_RESULT, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled, JOBS_MAX } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
 import { StepEnd } from './step.ts';
+import type { Waiter } from './subscription.ts';
 import { isLongResult, memberOf, refusedResult } from './values.ts';
 
 /** Producers cannot write headers with this prefix. A link copies the first, and adds the second. */
@@ -137,7 +138,8 @@ export class Attempt {
     }
     if (this.#isCancelled) return CANCELLED;
     if (this.#stepEnd !== undefined) return this.#endStep(result);
-    await this.complete(result);
+    const storing = this.complete(result);
+    if (storing !== undefined) await storing;
     return this.#isCancelled ? CANCELLED : result;
   }
 
@@ -240,15 +242,22 @@ export class Attempt {
   /** Never rejects: the next tick tries again. */
   async #tick(): Promise<void> {
     if (!this.#isJob || this.#claim.runningJob !== this.#message) return;
-    this.#endWait ??= this.#host.jobRoutes.wait(this.#id, {
+    this.#endWait ??= this.#watchEnd();
+    await this.#sendProgress();
+  }
+
+  /** Returns a function that gives the wait up. */
+  #watchEnd(): () => void {
+    const waiter: Waiter = {
       resolve: ({ state }) => {
         this.#isCancelled = state === 'cancelled';
         if (this.#isCancelled)
           this.#endInterrupt = Context.interrupt(this.#context, jobCancelled());
       },
       reject: (error) => this.#log('warn', 'a running job is no longer watched', error),
-    });
-    await this.#sendProgress();
+    };
+    const subscription = this.#host.jobRoutes.wait(this.#id, waiter);
+    return () => subscription.remove(this.#id, waiter);
   }
 
   /** Never rejects: the next tick tries again. */
@@ -288,13 +297,19 @@ export class Attempt {
     }
   }
 
-  /** Leaves the result to the automatic ack, unless the application does the acks or has done this one. */
-  async complete(result: unknown): Promise<void> {
+  /** Leaves the result to the automatic ack, unless the application does the acks or has done this one. It may throw, or reject. */
+  complete(result: unknown): Promise<void> | undefined {
+    const { settling } = this.#claim;
+    return settling === undefined
+      ? this.#complete(result)
+      : settling.then(() => this.#complete(result));
+  }
+
+  #complete(result: unknown): Promise<void> | undefined {
     const claim = this.#claim;
-    if (claim.settling !== undefined) await claim.settling;
     const isAcked = this.#isAcked;
     // The handler has failed its message itself.
-    if (claim.isReleased && !isAcked) return;
+    if (claim.isReleased && !isAcked) return undefined;
     let [members, isLong] = [this.#progress, false];
     try {
       const member = result === undefined ? '' : memberOf('result', result);
@@ -309,7 +324,8 @@ export class Attempt {
     if (autoAck && (onSuccess ?? onError) === undefined && !isAcked && !isLong)
       this.jobMembers = members || NO_RESULT;
     else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
-    else await this.#storeApart(members);
+    else return this.#storeApart(members);
+    return undefined;
   }
 
   /** Stores the children in place of the ack. The broker takes a repeat under the same lease for the same step. */

@@ -4,7 +4,6 @@ import { groupName } from '../../consume/acks.ts';
 import { withTraceContext } from '../../core/telemetry.ts';
 import { invalidArgument } from '../../errors.ts';
 import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
-import { withMember } from '../../input/json-text.ts';
 import { readPriority } from '../../input/priority.ts';
 import { readItem } from '../../produce/items.ts';
 import type { Destination } from '../../produce/items.ts';
@@ -44,16 +43,67 @@ const OPTIONS = [
 /** The broker's limit for a TTL. */
 const SECONDS_MAX = 100 * 365 * 86_400;
 
+type JobDestination = Destination & { readonly id?: string; readonly group: string | undefined };
+type TraceContext = Parameters<typeof withTraceContext>[1];
+
+/** Most jobs differ from the one before only in id, partition and payload. `text` has the other members. */
+let last:
+  | (Pick<JobDestination, 'queue' | 'group'> &
+      Pick<SubmitOptions, 'ttl' | 'keep'> & { readonly text: string })
+  | undefined;
+
 /** A job as JSON. `payload` is JSON already. Throws `invalid_argument`. */
 export function encodeJob(
-  destination: Destination & { readonly id?: string; readonly group: string | undefined },
+  destination: JobDestination,
   payload: string,
   options: SubmitOptions,
-  traceContext: Parameters<typeof withTraceContext>[1],
+  traceContext: TraceContext,
 ): string {
   if (typeof options !== 'object' || options === null)
     throw invalidArgument('the options of submit() must be an object, such as { partition }');
   knownKeys('submit()', options, OPTIONS);
+  const isPlain =
+    traceContext === undefined &&
+    destination.id !== undefined &&
+    Object.getPrototypeOf(options) === Object.prototype &&
+    Object.keys(options).every(isPlainOption);
+  if (!isPlain) return `{${membersOf(destination, options, traceContext)},"payload":${payload}}`;
+  const { id, queue, group } = destination;
+  const { partition, ttl, keep } = options;
+  if (last?.queue !== queue || last.group !== group || last.ttl !== ttl || last.keep !== keep) {
+    const members = membersOf(
+      { queue, group, partition: undefined },
+      { ttl, keep },
+      undefined,
+      false,
+    );
+    last = { queue, group, ttl, keep, text: `,${members},"payload":` };
+  }
+  const name =
+    partition === undefined || partition === null
+      ? (destination.partition ?? 'Default')
+      : identifier('partition', partition);
+  refuseDots(name);
+  const quoted = name === 'Default' ? '"Default"' : JSON.stringify(name);
+  return `{"id":"${id}","partition":${quoted}${last.text}${payload}}`;
+}
+
+function isPlainOption(name: string): boolean {
+  return name === 'partition' || name === 'keep' || name === 'ttl';
+}
+
+function refuseDots(name: string | undefined): void {
+  if (name === '.' || name === '..')
+    throw invalidArgument('a job cannot use the names "." and "..", which no URL can hold');
+}
+
+/** The members of a job's JSON, without its payload. */
+function membersOf(
+  destination: JobDestination,
+  options: SubmitOptions,
+  traceContext: TraceContext,
+  hasPartition = true,
+): string {
   const { transactionId, key, followUp = false, delay, dependsOn, ttl, keep } = options;
   if (typeof followUp !== 'boolean' || (followUp && (key === undefined || dependsOn?.length)))
     throw invalidArgument('followUp must be true or false. It needs a key, and excludes dependsOn');
@@ -67,12 +117,11 @@ export function encodeJob(
   const item = withTraceContext(readItem(envelope, destination), traceContext);
   const { queue, partition, headers } = item;
   const group = groupName(destination.group);
-  if ([queue, partition, group].some((name) => name === '.' || name === '..'))
-    throw invalidArgument('a job cannot use the names "." and "..", which no URL can hold');
+  [queue, partition, group].forEach(refuseDots);
   const job = {
     id: destination.id,
     queue,
-    partition,
+    partition: hasPartition ? partition : undefined,
     group,
     headers,
     transactionId: item.isIdMinted ? undefined : item.transactionId,
@@ -85,7 +134,7 @@ export function encodeJob(
     // A child without one has that of its parent.
     priority: readPriority(options.priority) ?? (options.priority === 0 ? 0 : undefined),
   };
-  return withMember(job, 'payload', payload);
+  return JSON.stringify(job).slice(1, -1);
 }
 
 /** A time in the past means no delay, as in `send()`. */

@@ -1,21 +1,16 @@
 // The handle of a job.
 
 import type { ClientParts } from '../../core/client-parts.ts';
-import { invalidArgument, QueenError } from '../../errors.ts';
-import { aborted } from '../../http/http-client.ts';
-import { durationMs, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
-import { isOpen, jobNotFound } from './status.ts';
-import type { JobEnd, JobStatus } from './status.ts';
-import type { Waiter } from './subscription.ts';
+import { invalidArgument } from '../../errors.ts';
+import { knownKeys, nonEmpty } from '../../input/arguments.ts';
+import { readAlone, ResultWait } from './result-wait.ts';
+import type { ResultOptions } from './result-wait.ts';
+import { jobNotFound } from './status.ts';
+import type { JobStatus } from './status.ts';
 
 const ID_LENGTH_MAX = 128;
 
-/** Options of `result()`. Neither cancels the job. */
-export interface ResultOptions {
-  /** Milliseconds, or a duration such as `'5s'`. Default: none. */
-  readonly timeout?: number | string | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
+const NO_OPTIONS: ResultOptions = {};
 
 /** A job. Each method rejects with `job_not_found` if it has no record, or no longer has one. */
 export class JobHandle<Result = unknown> {
@@ -48,7 +43,7 @@ export class JobHandle<Result = unknown> {
           })
         : await jobRoutes.read(this.id);
     if (status === undefined) throw jobNotFound(this.id);
-    if (status.unreadable) status = await this.#readAlone();
+    if (status.unreadable) status = await readAlone(this.#parts, this.id);
     return status as JobStatus<Result>;
   }
 
@@ -56,23 +51,12 @@ export class JobHandle<Result = unknown> {
    * Waits for the end, also through an outage, and resolves with what the handler returned. After another end it rejects
    * with `job_` and the state, such as `job_failed`, and the status as `body`. Its options cause `job_timeout` or `aborted`.
    */
-  async result(options: ResultOptions = {}): Promise<Result> {
-    knownKeys('result()', options, ['timeout', 'signal']);
-    const { timeout, signal } = options;
-    const ms = typeof timeout === 'string' ? Math.ceil(durationMs('timeout', timeout)) : timeout;
-    if (ms !== undefined) wholeNumber('timeout', ms, 1);
-    if (signal?.aborted) throw aborted(signal);
-    const status = await new Promise<JobEnd>((resolve, reject) =>
-      this.#wait({ resolve, reject }, ms, signal),
+  result(options: ResultOptions = NO_OPTIONS): Promise<Result> {
+    return new Promise((resolve, reject) =>
+      new ResultWait(this.#parts, this.id, resolve as (result: unknown) => void, reject).start(
+        options,
+      ),
     );
-    const { state, error } = status;
-    if (status.resultLost)
-      throw new QueenError('job_result_lost', `the job has no result: ${error}`, { body: status });
-    if (state === 'completed') return status.result as Result;
-    const cause = error === undefined ? '' : `: ${error}`;
-    const message =
-      state === 'failed' && error !== undefined ? error : `the job is ${state}${cause}`;
-    throw new QueenError(`job_${state}`, message, { body: status });
   }
 
   /**
@@ -104,50 +88,5 @@ export class JobHandle<Result = unknown> {
     const { jobRoutes } = this.#parts.consumers;
     const call = { params: { jobId: this.id }, query: { dependents: dependents || undefined } };
     return (await jobRoutes.call('POST /api/v1/jobs/:jobId/retry', call)).retried;
-  }
-
-  /** Tells `waiter` of the job's end, of the timeout or of the abort, whichever is first. */
-  #wait(waiter: Waiter, timeoutMs: number | undefined, signal: AbortSignal | undefined): void {
-    const parts = this.#parts;
-    let endWait: (() => void) | undefined;
-    let isOver = false;
-    const end = (): void => {
-      isOver = true;
-      endWait?.();
-      cancelTimer?.();
-      signal?.removeEventListener('abort', onAbort);
-    };
-    const reject = (error: QueenError): void => {
-      end();
-      waiter.reject(error);
-    };
-    const resolve = (status: JobEnd): void => {
-      endWait = undefined;
-      if (isOver) return;
-      if (status.unreadable) return void this.#readAlone().then(resolve, reject);
-      // It was retried before it was read alone.
-      if (isOpen(status.state)) return begin();
-      end();
-      waiter.resolve(status);
-    };
-    const begin = (): void => {
-      endWait = parts.consumers.jobRoutes.wait(this.id, { resolve, reject });
-    };
-    const onAbort = (): void => reject(aborted(signal!));
-    const cancelTimer =
-      timeoutMs === undefined
-        ? undefined
-        : parts.connection.settings.timers.schedule(timeoutMs, () =>
-            reject(new QueenError('job_timeout', `the job has not ended within ${timeoutMs} ms`)),
-          );
-    signal?.addEventListener('abort', onAbort);
-    begin();
-  }
-
-  /** Rejects with the broker's reason if it cannot decrypt the job. */
-  #readAlone(): Promise<JobStatus> {
-    return this.#parts.consumers.jobRoutes.call('GET /api/v1/jobs/:jobId', {
-      params: { jobId: this.id },
-    });
   }
 }

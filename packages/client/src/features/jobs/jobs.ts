@@ -22,8 +22,40 @@ export interface Submitted {
 
 type SubmitResult = Submitted | { readonly error: string; readonly code: string };
 
+/** The size of the entries that have no result yet. */
+interface Pending {
+  bytes: number;
+}
+
 /** `text` is the JSON of a job to submit, or the id of one to read. */
-type Entry<Result> = BatchEntry<Result> & { readonly text: string };
+class Entry<Result> implements BatchEntry<Result> {
+  readonly text: string;
+  readonly size: number;
+  readonly count = 1;
+  readonly #pending: Pending | undefined;
+  readonly #call = Promise.withResolvers<Result>();
+
+  constructor(text: string, pending: Pending | undefined) {
+    this.text = text;
+    this.size = text.length;
+    this.#pending = pending;
+    if (pending) pending.bytes += this.size;
+  }
+
+  get promise(): Promise<Result> {
+    return this.#call.promise;
+  }
+
+  resolve(results: readonly Result[], at: number): void {
+    if (this.#pending) this.#pending.bytes -= this.size;
+    this.#call.resolve(results[at]!);
+  }
+
+  reject(error: QueenError): void {
+    if (this.#pending) this.#pending.bytes -= this.size;
+    this.#call.reject(error);
+  }
+}
 
 /** The job routes of one client. */
 export class Jobs {
@@ -32,7 +64,7 @@ export class Jobs {
   readonly #submits: Sender<Entry<SubmitResult>>;
   readonly #reads: Sender<Entry<JobStatus | undefined>>;
   #latest: { readonly scope: string; readonly subscriptions: Subscription[] } | undefined;
-  #submitBytes = 0;
+  readonly #pendingSubmits: Pending = { bytes: 0 };
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -59,21 +91,15 @@ export class Jobs {
     });
   }
 
-  /** Stores jobs in the order of the calls. Each must have an `id`, which makes a repeat safe. */
-  async submit(text: string): Promise<Submitted> {
+  /** Stores jobs in the order of the calls. Each must have an `id`, which makes a repeat safe. Throws `backpressure`. */
+  submit(text: string): Promise<SubmitResult> {
     const { maxPendingBytes } = this.#connection.settings;
-    if (this.#submitBytes > 0 && this.#submitBytes + text.length > maxPendingBytes) {
+    const pending = this.#pendingSubmits;
+    if (pending.bytes > 0 && pending.bytes + text.length > maxPendingBytes) {
       const message = 'unconfirmed jobs have reached maxPendingBytes: await submit()';
       throw new QueenError('backpressure', message, { retryable: true });
     }
-    this.#submitBytes += text.length;
-    try {
-      const result = await add(this.#submits, text);
-      if ('id' in result) return result;
-      throw new QueenError(result.code, result.error, { body: result });
-    } finally {
-      this.#submitBytes -= text.length;
-    }
+    return add(this.#submits, text, pending);
   }
 
   /** Undefined if the job has no record. Linearizable. */
@@ -81,8 +107,8 @@ export class Jobs {
     return add(this.#reads, id);
   }
 
-  /** Tells `waiter` of the end of a job. Returns a function that gives the wait up. */
-  wait(id: string, waiter: Waiter): () => void {
+  /** Tells `waiter` of the end of a job. Returns the subscription that has the wait. */
+  wait(id: string, waiter: Waiter): Subscription {
     const scope = callScope();
     if (this.#latest?.scope !== scope) this.#latest = { scope, subscriptions: [] };
     const { subscriptions } = this.#latest;
@@ -92,7 +118,7 @@ export class Jobs {
       subscriptions.push(own);
     }
     own.add(id, waiter);
-    return () => own.remove(id, waiter);
+    return own;
   }
 
   /** Resolves when every submit so far has its result. */
@@ -143,14 +169,12 @@ function hasJobs(body: unknown): boolean {
   return Array.isArray((body as Found | undefined)?.jobs);
 }
 
-function add<Result>(sender: Sender<Entry<Result>>, text: string): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    sender.add({
-      text,
-      size: text.length,
-      count: 1,
-      resolve: (all, at) => resolve(all[at]!),
-      reject,
-    });
-  });
+function add<Result>(
+  sender: Sender<Entry<Result>>,
+  text: string,
+  pending?: Pending,
+): Promise<Result> {
+  const entry = new Entry<Result>(text, pending);
+  sender.add(entry);
+  return entry.promise;
 }

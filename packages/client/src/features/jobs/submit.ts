@@ -3,19 +3,21 @@
 import type { WorkerSettings } from '../../consume/handler.ts';
 import type { ClientParts } from '../../core/client-parts.ts';
 import { mintJobId } from '../../platform/ids.ts';
-import type { Submitted } from './jobs.ts';
+import { QueenError } from '../../errors.ts';
+import { JobHandle } from './handle.ts';
 import { encodePayload, validatePayloads } from '../../produce/items.ts';
 import { encodeJob } from './encode.ts';
 import type { SubmitOptions } from './encode.ts';
 
 /** Resolves once the job is stored. */
-export async function submitJob(
-  { connection, consumers }: ClientParts,
-  settings: WorkerSettings & { readonly queue: string },
+export async function submitJob<Result>(
+  parts: ClientParts,
+  { queue, settings }: { readonly queue: string; readonly settings: WorkerSettings },
   data: unknown,
   options: SubmitOptions,
-): Promise<Submitted> {
-  const { queue, partition, group, schema } = settings;
+): Promise<JobHandle<Result>> {
+  const { connection, consumers } = parts;
+  const { partition, group, schema } = settings;
   const payload = encodePayload(data);
   const span = connection.telemetry?.startSend(queue, 1);
   try {
@@ -24,9 +26,13 @@ export async function submitJob(
     const validation = schema && validatePayloads(schema, [payload], connection.settings);
     if (validation !== undefined) await validation;
     const submitted = await consumers.jobRoutes.submit(text);
+    if (!('id' in submitted))
+      throw new QueenError(submitted.code, submitted.error, { body: submitted });
     span?.end();
     // After a lost response, the repeat of the request finds this call's own job.
-    return { id: submitted.id, created: submitted.id === id };
+    return submitted.id === id
+      ? new JobHandle(parts, id, true)
+      : new JobHandle(parts, submitted.id, false);
   } catch (error) {
     span?.end(error);
     throw error;

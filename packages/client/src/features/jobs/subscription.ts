@@ -30,8 +30,8 @@ const REPEATS_PER_MS = 100;
 
 /** One of the two is called, once. Neither may throw. */
 export interface Waiter {
-  readonly resolve: (end: JobEnd) => void;
-  readonly reject: (error: QueenError) => void;
+  resolve(end: JobEnd): void;
+  reject(error: QueenError): void;
 }
 
 /** Resolves with undefined if a proxy has ended the poll. */
@@ -68,8 +68,9 @@ export class Subscription {
   readonly #persistence: Persistence;
   readonly #waits = new BusyMap<string, Wait>();
   #session = new Session();
-  /** It may have ids twice, and ids that nobody waits for any more. */
   #unsent: string[] = [];
+  /** Whether `#unsent` may have ids twice, or ids that nobody waits for any more. */
+  #isUntidy = false;
   #nextRequest = 0;
   #isSendDue = false;
   #isPaused = false;
@@ -91,13 +92,14 @@ export class Subscription {
     this.#waits.set(id, { waiter, since: this.#nextRequest, next });
     if (next !== undefined) return;
     // While a request is stuck, waits that are given up must not pile up here.
-    if (this.#unsent.push(id) > 2 * JOBS_MAX) this.#unsent = this.#openOf(this.#unsent);
+    if (this.#unsent.push(id) > 2 * JOBS_MAX) this.#tidy();
     this.#sendSoon();
   }
 
   /** Gives a wait up. The node keeps its job until that ends, or until the session does. */
   remove(id: string, waiter: Waiter): void {
     if (this.#take(id, (it) => it.waiter === waiter) === undefined || this.#waits.has(id)) return;
+    this.#isUntidy = true;
     if (++this.#session.abandonedCount > JOBS_MAX) this.#restart(this.#session);
     else if (this.#waits.size === 0) this.#sendSoon();
   }
@@ -116,8 +118,8 @@ export class Subscription {
     return taken;
   }
 
-  #openOf(ids: readonly string[]): string[] {
-    return [...new Set(ids)].filter((id) => this.#waits.has(id));
+  #tidy(): void {
+    this.#unsent = [...new Set(this.#unsent)].filter((id) => this.#waits.has(id));
   }
 
   /** Ends `session` and its requests, unless it has ended. */
@@ -125,6 +127,7 @@ export class Subscription {
     if (session !== this.#session) return;
     this.#session = new Session();
     this.#unsent = [...this.#waits.keys()];
+    this.#isUntidy = true;
     if (session.requestCount > 0) session.controller.abort();
     this.#sendSoon();
   }
@@ -147,6 +150,7 @@ export class Subscription {
         this.#after(GRACE_MS, () => this.#waits.size === 0 && this.#restart(session));
       return;
     }
+    if (this.#isUntidy) this.#tidy();
     if (this.#isPaused || (requestCount > 0 && this.#unsent.length === 0)) return;
     if (session.isInDoubt) return this.#restart(session);
     if (requestCount >= REQUESTS_MAX) return;
@@ -159,8 +163,9 @@ export class Subscription {
     }
     this.#cancelBusyWait?.();
     this.#cancelBusyWait = undefined;
-    const ids = this.#openOf(this.#unsent);
+    const ids = this.#unsent;
     this.#unsent = [];
+    this.#isUntidy = false;
     // The node has dropped a subscription without jobs.
     if (requestCount === 0 && ids.length === this.#waits.size) this.#session = new Session();
     void this.#request(this.#session, ids);
@@ -219,9 +224,14 @@ export class Subscription {
   #settle({ results = [], jobs, missing }: Found, number: number): void {
     const isInformed = (wait: Wait): boolean => wait.since <= number;
     const tell = (id: string, end: JobEnd | undefined): void => {
-      let wait = this.#take(id, isInformed);
-      // The node has forgotten the job.
-      if (this.#waits.has(id)) this.#unsent.push(id);
+      let wait = this.#waits.get(id);
+      if (wait !== undefined && wait.next === undefined && isInformed(wait)) this.#waits.delete(id);
+      else {
+        wait = this.#take(id, isInformed);
+        // The node has forgotten the job, which a later wait may still need.
+        this.#unsent.push(id);
+        this.#isUntidy = true;
+      }
       for (; wait !== undefined; wait = wait.next)
         if (end === undefined) wait.waiter.reject(jobNotFound(id));
         else wait.waiter.resolve(end);

@@ -1,6 +1,6 @@
 // Reads the jobs of `POST /api/v1/jobs` and of a transaction. Every function throws BrokerError.
 
-import { utf8Size } from '@queen-ts/base';
+import { encodeUtf8, utf8Size } from '@queen-ts/base';
 import { HEADER_LIMITS_DEFAULT, parseHeaders, withHeader } from '../../block/message-headers.ts';
 import { SEALING } from '../../block/sealing.ts';
 import { BrokerError } from '../../errors.ts';
@@ -18,6 +18,8 @@ import type { JsonSource } from '../../input/sent-object.ts';
 import { readBoolean, readInteger, readName, readNumber } from '../../input/values.ts';
 import type { Findings } from '../../input/warning.ts';
 import { decodeText } from '../../json/bounds.ts';
+import { CLOSE_OBJECT, OPEN_OBJECT } from '../../json/characters.ts';
+import { FAILED, JsonScanner } from '../../json/scanner.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { KV_LIMITS } from '../kv/feature.ts';
 import { defaultPartition } from '../pools/default-partition.ts';
@@ -26,6 +28,7 @@ import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';
 import { JOB_LIFETIMES, JOB_LIMITS, isJobId } from './convention.ts';
 import type { JobItem, JobStep, JobsCommand } from './feature.ts';
+import { JobPattern } from './pattern.ts';
 
 const BODY = new FieldNames(['jobs']);
 const STEP = new FieldNames(['children', 'state', 'onFailure', 'progress', 'leaseId', 'receipt']);
@@ -50,6 +53,7 @@ const FIELDS = new FieldNames([
 type Name = (typeof FIELDS.names)[number];
 type Sent = SentObject<Name>;
 
+const USUAL_START = encodeUtf8('{"jobs":[');
 const NO_HEADERS = new Uint8Array(0);
 const ID_FORM = '1 to 64 letters, digits, "_" and "-"';
 
@@ -61,10 +65,69 @@ export function parseJobs(
   context: TimersContext,
   findings: Findings,
 ): JobsCommand {
+  const usual = readUsual(body, context, findings);
+  if (usual !== undefined) return usual;
   const array = SentObject.at(scanBody(body, bad), BODY)?.source('jobs');
   if (array === undefined || !isArrayAt(array))
     throw bad('"jobs" must be an array: send {"jobs":[{"queue":"…","payload":…}]}');
   return reviewed(readJobs(array, context), array, findings);
+}
+
+/**
+ * Reads a body as the SDK writes it in one pass. Most of its jobs differ from the one before only in id, partition and
+ * payload. Undefined for any other form and for any error, which the general reader then names.
+ */
+function readUsual(
+  body: Uint8Array,
+  context: TimersContext,
+  findings: Findings,
+): JobsCommand | undefined {
+  const { producerSub } = context;
+  if (!USUAL_START.every((byte, i) => body[i] === byte) || refuseSub(producerSub)) return undefined;
+  const scanner = new JsonScanner();
+  scanner.reset(body);
+  const items: JobItem[] = [];
+  let sent: Sent | undefined;
+  let pattern: JobPattern | undefined;
+  let hasOddName = false;
+  let at = scanner.firstElement(USUAL_START.length - 1);
+  while (at >= 0) {
+    if (body[at] !== OPEN_OBJECT || items.length === JOB_LIMITS.perRequest) return undefined;
+    sent ??= SentObject.at({ scanner, start: at }, FIELDS)!;
+    const end = sent.spans.read(scanner, at);
+    if (end < 0) return undefined;
+    let item = pattern?.match(sent.spans);
+    if (item === undefined) {
+      item = validItem(sent, context);
+      if (item === undefined || item.dependsOn.length > 0) return undefined;
+      hasOddName ||= isOddlyNamed(item);
+      pattern = new JobPattern(
+        { body, names: FIELDS.names, tenant: context.tenant },
+        sent.spans,
+        item,
+      );
+    }
+    items.push(item);
+    at = scanner.nextElement(end);
+  }
+  const { position } = scanner;
+  if (at === FAILED || body[position] !== CLOSE_OBJECT || position + 1 !== body.length)
+    return undefined;
+  findings.needsReview = scanner.needsReview || hasOddName;
+  return { kind: 'jobs', items, idBase: context.mintIds(Math.max(1, items.length)), producerSub };
+}
+
+function validItem(sent: Sent, context: TimersContext): JobItem | undefined {
+  try {
+    return readItem(sent, context);
+  } catch (error) {
+    if (error instanceof BrokerError) return undefined;
+    throw error;
+  }
+}
+
+function isOddlyNamed({ queue, partition }: JobItem): boolean {
+  return (nameWarning('queue', queue) ?? nameWarning('partition', partition)) !== undefined;
 }
 
 /** Reads the body that ends a step. `holder` is its receipt or lease id. */
@@ -109,11 +172,7 @@ export function parseStep(
 }
 
 function reviewed(command: JobsCommand, array: JsonSource, findings: Findings): JobsCommand {
-  findings.needsReview =
-    array.scanner.needsReview ||
-    command.items.some(
-      (it) => nameWarning('queue', it.queue) ?? nameWarning('partition', it.partition),
-    );
+  findings.needsReview = array.scanner.needsReview || command.items.some(isOddlyNamed);
   return command;
 }
 

@@ -427,8 +427,9 @@ export class AckItems {
   #setReport(position: number, spans: MemberSpans): void {
     const { bytes } = this.scanner;
     const transactionId = spans.name(bytes, FIELD.TRANSACTION_ID);
-    const id = jobIdIn(transactionId ?? '');
-    if (id === undefined) this.scanner.needsReview = true;
+    const id = transactionId === undefined ? undefined : jobIdIn(transactionId);
+    if (id === undefined && (transactionId !== undefined || spans.isNone(bytes, FIELD.STATUS)))
+      this.scanner.needsReview = true;
     if (id === undefined && transactionId?.startsWith('dlq:') === false) {
       this.hasStrayReport = true;
       return;

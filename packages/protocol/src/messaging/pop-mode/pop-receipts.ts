@@ -8,6 +8,17 @@ import type { ReceiptSigner } from './receipt.ts';
 const US_PER_MS = 1000;
 const NO_MEMBERS = fragment('');
 
+/** Consecutive messages of a partition that differ in nothing but their offsets. */
+type ReceiptRun = readonly [
+  count: number,
+  token: string,
+  deliveryAttempt: number,
+  failureCount: number,
+  deliveredAt: string,
+  visibleAt: string,
+  remainingMs: number,
+];
+
 /** Receipts of a pop's messages. */
 export class PopReceipts {
   readonly #outcome: PopOutcome;
@@ -32,15 +43,32 @@ export class PopReceipts {
     const handouts = claim?.handouts;
     const key = this.#outcome.receipts?.key;
     if (claim === undefined || handouts === undefined || key === undefined) return undefined;
-    return this.#signer.sign(key, [
-      claim.partitionNumber,
-      handouts.group,
-      handouts.epoch,
-      handouts.turn,
-      offset ?? offsetOf(claim, position),
-      handouts.attempts[position]!,
-      handouts.generations[position]!,
-    ]);
+    return this.#signer.sign(key, fieldsOf(claim, position, offset ?? offsetOf(claim, position)));
+  }
+
+  /** The member `receipts` beside frames. All groups must be in pop mode. */
+  runs(): ReceiptRun[] {
+    const { key, nowUs } = this.#outcome.receipts!;
+    // Most runs of a pop have the same times.
+    const times = new Map<number, string>();
+    const timeOf = (us: number): string =>
+      times.get(us) ?? times.set(us, this.#calendar.formatMs(us)).get(us)!;
+    return this.#outcome.claims.flatMap((claim) => {
+      const { attempts, failures, deliveredUs, visibleUs } = claim.handouts!;
+      return runsOf(claim).map(({ position, offset, count }): ReceiptRun => {
+        const fields = fieldsOf(claim, position, offset);
+        fields.push(count);
+        return [
+          count,
+          this.#signer.sign(key, fields),
+          attempts[position]!,
+          failures[position]!,
+          timeOf(deliveredUs[position]!),
+          timeOf(visibleUs[position]!),
+          Math.max(0, Math.floor((visibleUs[position]! - nowUs) / US_PER_MS)),
+        ];
+      });
+    });
   }
 
   /** The members that follow the receipt, up to the end of the object. Most messages of a pop have the same. */
@@ -75,6 +103,38 @@ export function popModeOf(claims: readonly Claim[]): 'pop' | 'mixed' | undefined
   const shared = claims.filter((claim) => claim.handouts !== undefined).length;
   if (shared === 0) return undefined;
   return shared === claims.length ? 'pop' : 'mixed';
+}
+
+function fieldsOf(
+  { partitionNumber, handouts }: Claim,
+  position: number,
+  offset: number,
+): number[] {
+  const { group, epoch, turn, attempts, generations } = handouts!;
+  return [partitionNumber, group, epoch, turn, offset, attempts[position]!, generations[position]!];
+}
+
+function runsOf({ spans, handouts }: Claim): Record<'position' | 'offset' | 'count', number>[] {
+  const { attempts, generations, failures, deliveredUs, visibleUs } = handouts!;
+  const runs: ReturnType<typeof runsOf> = [];
+  let run: (typeof runs)[number] | undefined;
+  let at = 0;
+  for (const { baseOffset, first, count } of spans) {
+    for (let offset = baseOffset + first; offset < baseOffset + first + count; offset += 1) {
+      const isAlike =
+        run !== undefined &&
+        offset === run.offset + run.count &&
+        attempts[at] === attempts[at - 1] &&
+        generations[at] === generations[at - 1] &&
+        failures[at] === failures[at - 1] &&
+        deliveredUs[at] === deliveredUs[at - 1] &&
+        visibleUs[at] === visibleUs[at - 1];
+      if (isAlike) run!.count += 1;
+      else runs.push((run = { position: at, offset, count: 1 }));
+      at += 1;
+    }
+  }
+  return runs;
 }
 
 function offsetOf({ spans }: Claim, position: number): number {

@@ -1,4 +1,5 @@
 // A receipt identifies one delivery of one message to a group in pop mode. Its token is `r1.<key id>.<fields>.<tag>`.
+// A run of messages may share a tag: its token has their count as a further field, and `.<position>` follows it.
 // The tag proves that the cluster issued it, so tokens are not stored, and any node can recreate one.
 
 import { ByteWriter } from '@queen-ts/base';
@@ -36,7 +37,7 @@ export interface ReceiptKey {
 
 /** Makes tokens. */
 export interface ReceiptSigner {
-  /** The token of `RECEIPT.WIDTH` fields. */
+  /** The token of `RECEIPT.WIDTH` fields. With a count after them, that of a run of offsets. */
   sign(key: ReceiptKey, fields: ArrayLike<number>): string;
 }
 
@@ -47,10 +48,11 @@ export function encodeReceipt(fields: ArrayLike<number>): Uint8Array {
   return writer.copy();
 }
 
-/** Reads {@link encodeReceipt} from the first `size` bytes; undefined when they are no receipt. */
+/** Reads {@link encodeReceipt} from the first `size` bytes; undefined when they are not `width` fields. */
 export function decodeReceipt(
   bytes: Uint8Array,
   size = bytes.length,
+  width: number = RECEIPT.WIDTH,
 ): readonly number[] | undefined {
   const fields: number[] = [];
   let value = 0;
@@ -65,5 +67,5 @@ export function decodeReceipt(
     value = 0;
     scale = 1;
   }
-  return scale === 1 && fields.length === RECEIPT.WIDTH ? fields : undefined;
+  return scale === 1 && fields.length === width ? fields : undefined;
 }

@@ -5,16 +5,25 @@ import { BrokerError, JOB_STATES, QueryError } from '@queen-ts/protocol';
 import { KEY_ERRORS, STORE_ERRORS } from '../../http/operation.ts';
 import { verbatim } from '../../http/response/paced-json.ts';
 import { EVENT_STREAM } from '../../http/watch/event-source.ts';
-import { feature, parameter, returns, route, takes, takesBytes } from '../contract/index.ts';
+import {
+  feature,
+  parameter,
+  rawRoute,
+  returns,
+  route,
+  takes,
+  takesBytes,
+} from '../contract/index.ts';
 import { readState, requireCapability, submitCommand } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 import { TOKEN_PARAMETER } from '../watch/stream.ts';
 import { awaitEnd, JOB_WAIT_MS, requireReadGrant, showResults } from './reads.ts';
 import { endsResponse, jobJson, jobsResponse } from './render.ts';
 import * as schemas from './schemas.ts';
+import { submitHandler } from './submit.ts';
 import { awaitSubscribed } from './subscribed.ts';
 import { watchJob } from './watch.ts';
-import { currentJob, report, retryJob, submitJobs } from './writes.ts';
+import { currentJob, report, retryJob, submitChildren } from './writes.ts';
 const READ = { role: 'read-only', openTo: 'clients' } as const;
 const WRITE = { role: 'read-write' } as const;
 const JOB_STORE_ERRORS = [
@@ -54,8 +63,9 @@ const FILTER = {
   partitionPrefix: parameter.filter("Only the jobs whose partition's name starts with this."),
 };
 
-export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
-  route({
+/** The route that worker threads serve. */
+export const SUBMIT_API = feature({ section: 'Jobs', scope: 'tenant' }, [
+  rawRoute({
     ...WRITE,
     on: 'POST /api/v1/jobs',
     id: 'submitJobs',
@@ -76,9 +86,12 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       ),
     },
     errors: [...JOB_STORE_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
-    bodyBudget: 'pushBudget',
-    handle: (call) => submitJobs(call),
+    handler: submitHandler,
   }),
+]);
+
+export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
+  ...SUBMIT_API.routes,
   route({
     ...READ,
     on: 'GET /api/v1/jobs',
@@ -408,7 +421,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     },
     errors: [...REPORT_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
     bodyBudget: 'pushBudget',
-    handle: (call) => submitJobs(call, call.params.jobId),
+    handle: submitChildren,
   }),
 ]);
 

@@ -46,16 +46,7 @@ export async function awaitSubscribed(
     while (ends.jobs.length + ends.missing.length === 0) {
       if (subscription.error !== undefined) throw subscription.error;
       if (subscription.isClosed) return undefined;
-      if (subscription.due.length === 0) {
-        const leftUs = endUs - clock.monotonicUs();
-        if (leftUs <= 0 || subscription.isEmpty) break;
-        const isPolled = subscription.unadopted.length > 0;
-        const park = subscription.park(new ClientPresence());
-        const waitUs = isPolled ? Math.min(leftUs, UNADOPTED_WAIT_US) : leftUs;
-        await edge.broker.waitForAppends([{ jobs: [] }], { waitUs, signal: park, caller });
-        // A later request has taken its place, or the time is over.
-        if (!subscription.unpark(park) || !(park.aborted || isPolled)) break;
-      }
+      if (subscription.due.length === 0 && !(await awaitDue(edge, subscription, endUs))) break;
       ends = await readEnds(edge, subscription, [], 'node');
     }
     return ends;
@@ -67,6 +58,21 @@ export async function awaitSubscribed(
     client.removeEventListener('abort', onLeave);
     jobSubscriptions.leave(subscription, ids.length);
   }
+}
+
+/** False if the time is over, nothing is left to wait for, or a later request has taken this one's place. */
+async function awaitDue(
+  { broker, clock, caller }: Edge,
+  subscription: JobSubscription,
+  endUs: number,
+): Promise<boolean> {
+  const leftUs = endUs - clock.monotonicUs();
+  if (leftUs <= 0 || subscription.isEmpty) return false;
+  const isPolled = subscription.unadopted.length > 0;
+  const signal = subscription.park(new ClientPresence());
+  const waitUs = isPolled ? Math.min(leftUs, UNADOPTED_WAIT_US) : leftUs;
+  await broker.waitForAppends([{ jobs: [] }], { waitUs, signal, caller });
+  return subscription.unpark(signal) && (signal.aborted || isPolled);
 }
 
 /** An end only marks a job as due. This read decides what the caller gets, and waits until that is committed. */

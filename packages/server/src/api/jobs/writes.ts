@@ -1,66 +1,32 @@
-// Submits, retries and completes jobs, and takes their progress.
+// Ends the steps of jobs, retries and completes them, and takes their progress.
 
-import { assert, parseUuid } from '@queen-ts/base';
+import { parseUuid } from '@queen-ts/base';
 import { readJob } from '@queen-ts/engine';
-import {
-  BrokerError,
-  DEFAULT_TENANT,
-  Findings,
-  JOBS_RIDER,
-  parseJobs,
-  parseReport,
-  parseStep,
-  ZERO_ID,
-} from '@queen-ts/protocol';
-import type { JobHolder, JobsCommand, TimersContext } from '@queen-ts/protocol';
+import { BrokerError, parseReport, parseStep, ZERO_ID } from '@queen-ts/protocol';
+import type { JobHolder } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { reportFindings } from '../../http/input/warn.ts';
 import { verbatim } from '../../http/response/paced-json.ts';
 import type { Rendered } from '../../http/response/paced-json.ts';
-import { withProducer } from '../../security/auth/producer.ts';
 import type { Call, Shown } from '../contract/index.ts';
-import { refusal, readState, submitCommand } from '../control.ts';
+import { readState, submitCommand } from '../control.ts';
 import { submitReplay } from '../dead-letters/dead-letters.ts';
-import { requestOptions } from '../request-options.ts';
-import { timerSettings } from '../timers/request.ts';
 import { jobJson } from './render.ts';
 import type { ChangedJob, RetriedJob } from './schemas.ts';
+import { parseSubmit, storeJobs } from './submit.ts';
 
-/** Submits jobs, or with `parent` ends a step of that job with its children. */
-export async function submitJobs(
-  { edge, exchange, write, body }: Call<unknown, unknown, Uint8Array>,
-  parent?: string,
-): Promise<Rendered<never>> {
-  const context: TimersContext = {
-    mintIds: (count) => edge.ids.mint(count),
-    producerSub: null,
-    tenant: DEFAULT_TENANT,
-    ...timerSettings(edge),
-  };
-  const findings = new Findings();
-  findings.needsReview = true;
-  let command: JobsCommand;
-  let parsed: ReturnType<typeof parseStep> | undefined;
-  try {
-    const own = withProducer(context, exchange);
-    parsed = parent === undefined ? undefined : parseStep(body, own, findings);
-    command = parsed?.command ?? parseJobs(body, own, findings);
-  } finally {
-    reportFindings(exchange, findings, body);
-  }
-  if (parsed !== undefined) {
-    const holder = await openHolder(edge, parsed.holder);
-    command = { ...command, step: { ...parsed.step, ...holder, id: parent! } };
-  }
-  const options = requestOptions(edge, { ...write, timeoutMs: edge.config.statementTimeoutMs });
-  const outcome = await edge.encryption.submit(command, options);
-  if (outcome.kind === 'refused') throw refusal(outcome);
-  assert(outcome.kind === 'jobs', () => `a submit came to ${outcome.kind}`);
-  edge.counters.pushMessages += command.items.length;
-  const results = command.items.map((_, i) => `{${JOBS_RIDER.render(command, outcome, i)}}`);
-  return verbatim(`{"${parsed ? 'children' : 'jobs'}":[${results.join()}]}`);
+/** Ends a step of a job with its children. */
+export async function submitChildren({
+  edge,
+  exchange,
+  write,
+  params: { jobId: id },
+  body,
+}: Call<{ jobId: string }, unknown, Uint8Array>): Promise<Rendered<never>> {
+  const { command, step, holder } = parseSubmit(edge, exchange, body, parseStep);
+  const own = { ...command, step: { ...step, ...(await openHolder(edge, holder)), id } };
+  return verbatim(`{"children":${await storeJobs(edge, write, own)}}`);
 }
 
 /** Only the group that failed gets the message again. */

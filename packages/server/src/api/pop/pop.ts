@@ -25,6 +25,9 @@ import { WaitingPop } from './waiting-pop.ts';
 const QUEUE_SEGMENT = 4;
 const PARTITION_SEGMENT = 6;
 
+/** A header, because a strict node of the last release would refuse another parameter. */
+const FRAMES_2 = /application\/x-queen-pop\s*;\s*version=2\b/i;
+
 /** Shared by all requests: it is filled and reported within one turn of the event loop. */
 const findings = new Findings();
 
@@ -105,7 +108,10 @@ class PopHandler {
     const isFinal = request.command.autoAck;
     const requestId = isFinal ? requestIds(this.#edge, { exchange })?.('') : undefined;
     counters.popRequests += 1;
-    const options = { ...request, command: withRetry(request.command, exchange), requestId };
+    const acceptsRuns =
+      request.acceptsFrames && FRAMES_2.test(requestHeader(exchange, 'accept') ?? '');
+    const command = withRetry(request.command, exchange);
+    const options = { ...request, command, requestId, acceptsRuns };
     return this.#edge.pops.respond(exchange, request.wait, () => {
       return new WaitingPop(this.#edge, path, options);
     });

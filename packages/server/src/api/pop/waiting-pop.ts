@@ -19,6 +19,9 @@ import { pauseReason } from '../flow-control/pause-text.ts';
 const POP_BYTES_MAX = 16 * 1024 * 1024;
 const MESSAGE_BYTES = 256;
 
+/** From this cluster version on, every member can verify the receipt of a run. */
+const RUNS_VERSION = 8;
+
 /** The body of a 200, and whether it is `QPF1`. */
 interface Rendered {
   readonly body: Uint8Array | undefined;
@@ -36,6 +39,7 @@ export class WaitingPop implements AnyLongWork {
   readonly #edge: HotEdge;
   readonly #path: PopPath;
   readonly #acceptsFrames: boolean;
+  readonly #acceptsRuns: boolean;
   readonly #autopilot: PopRequest['autopilot'];
   readonly #hasFilter: boolean;
   #outcome: Outcome | undefined;
@@ -47,16 +51,18 @@ export class WaitingPop implements AnyLongWork {
     path: PopPath,
     {
       acceptsFrames,
+      acceptsRuns = false,
       autopilot,
       command,
       wait,
       timeoutMs,
       requestId,
-    }: PopRequest & { readonly requestId: RequestId | undefined },
+    }: PopRequest & { readonly requestId: RequestId | undefined; readonly acceptsRuns?: boolean },
   ) {
     this.#edge = edge;
     this.#path = path;
     this.#acceptsFrames = acceptsFrames;
+    this.#acceptsRuns = acceptsRuns;
     this.#autopilot = autopilot;
     this.#hasFilter = command.where !== undefined;
     const deadlineUs = deadlineIn(edge, timeoutMs);
@@ -140,6 +146,8 @@ export class WaitingPop implements AnyLongWork {
       const framed = this.#acceptsFrames
         ? renderFramedPop(outcome, {
             ...source,
+            signer:
+              this.#acceptsRuns && broker.clusterVersion >= RUNS_VERSION ? receipts : undefined,
             sideKeys: autopilot ? { ...sideKeys, autopilot } : sideKeys,
           })
         : undefined;

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { JobSubscriptions } from './job-subscriptions.ts';
 
 function start() {
-  const node = { nowUs: 0, onEnded: undefined as any, replaceState: undefined as any };
+  const node = { nowUs: 0, onEnded: (_serial) => {}, replaceState: (_isChanged) => {} };
   const waitForAppends = ([mark]) =>
     new Promise((end) => Object.assign(node, { onEnded: mark.onEnded, replaceState: end }));
   const clock = { monotonicUs: () => node.nowUs };

@@ -57,3 +57,34 @@ test('others get their turns while a large request is checked', async () => {
   expect(opened.every((receipt) => 'fields' in receipt)).toBe(true);
   expect(turns).toBeGreaterThan(100);
 });
+
+test('the token of a run opens with each of its positions, in any order, and with no other', async () => {
+  const broker = new FakeBroker();
+  const key = { id: 1, secret: newReceiptSecret(), retiredUs: 0 };
+  broker.receiptKeys = [key];
+  const clock = { wallUs: () => 0, monotonicUs: () => 0 };
+  const receipts = new Receipts({ broker, clock, newestKeys: new NewestKeys(broker, clock) });
+  const fieldsAt = (offset: number) => [1, 2, 3, 4, offset, 6, 7];
+  const [run, other] = [100, 500].map((offset) => receipts.sign(key, [...fieldsAt(offset), 12]));
+  const single = receipts.sign(key, fieldsAt(9));
+  const tokens = [`${run}.11`, `${run}.0`, `${other}.1`, single, `${run}.5`];
+  expect(await receipts.open(tokens, Infinity)).toEqual(
+    [111, 100, 501, 9, 105].map((offset) => ({ fields: fieldsAt(offset) })),
+  );
+  const forged = [
+    run,
+    `${single}.0`,
+    ...['12', '', '01', '-1', '1x', '1.1'].map((it) => `${run}.${it}`),
+  ];
+  forged.push(
+    ...Array.from(
+      run!,
+      (it, i) => `${run!.slice(0, i)}${it === 'A' ? 'B' : 'A'}${run!.slice(i + 1)}.1`,
+    ),
+  );
+  for (const token of forged)
+    expect((await receipts.open([`${run}.0`, token], Infinity))[1], token).toHaveProperty('code');
+  expect(
+    (await receipts.scopedTo('t').open(tokens, Infinity)).filter((it) => 'fields' in it),
+  ).toEqual([]);
+});

@@ -2,18 +2,21 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
-import { DEFAULT_TENANT, RECEIPT_CODE } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, RECEIPT, RECEIPT_CODE, RECEIPT_PREFIX } from '@queen-ts/protocol';
 import type { ReceiptCode, ReceiptKey, ReceiptSigner } from '@queen-ts/protocol';
 import { randomBytes } from 'node:crypto';
 import { paced } from '../../system/paced.ts';
 import type { NewestKeys } from './newest-keys.ts';
-import { genuineFields, keyIdOf, signedToken } from './token-text.ts';
+import { genuineFields, keyIdOf, positionIn, positionStartOf, signedToken } from './token-text.ts';
 
 /** Size of a key in bytes. */
 const SECRET_SIZE = 32;
 
 /** Receipts that are made or checked, at about 1 µs each, before others may get their turn. */
 export const RECEIPTS_A_STEP = 32;
+
+/** What a receipt costs without its tag, as a share of that. */
+const SHARED_TAG_WORK = 1 / 16;
 
 /** The fields of a token, or the reason why it is invalid. */
 export type OpenedReceipt = { readonly fields: readonly number[] } | { readonly code: ReceiptCode };
@@ -62,34 +65,65 @@ export class Receipts implements ReceiptSigner {
     const { broker, clock, newestKeys } = this.#parts;
     let keys = broker.receiptKeys;
     const newest = keys[0]?.id ?? 0;
+    const current = `${RECEIPT_PREFIX}${newest}.`;
     // This node may not have heard of a new key yet; older ones that it does not have are gone.
-    const keyIds = tokens.map((token) => keyIdOf(token ?? ''));
-    if (keyIds.some((id) => id !== undefined && id > newest))
+    if (
+      tokens.some((token) => token?.startsWith(current) === false && (keyIdOf(token) ?? 0) > newest)
+    )
       keys = await newestKeys.read(deadlineUs);
-    return paced(clock, this.#openAll(tokens, keyIds, keys));
+    return paced(clock, this.#openAll(tokens, keys));
   }
 
   *#openAll(
     tokens: readonly (string | undefined)[],
-    keyIds: readonly (number | undefined)[],
     keys: readonly ReceiptKey[],
   ): Generator<undefined, readonly OpenedReceipt[]> {
     const opened: OpenedReceipt[] = [];
-    for (let i = 0; i < tokens.length; i += 1) {
-      opened.push(this.#open(tokens[i], keyIds[i], keys));
-      if (opened.length % RECEIPTS_A_STEP === 0) yield;
+    let run: Run | undefined;
+    let work = 0;
+    for (const token of tokens) {
+      const text = token ?? '';
+      const start = positionStartOf(text);
+      const position = start === 0 ? -1 : positionIn(text, start);
+      if (position < 0 || run?.head !== text.slice(0, start)) {
+        const found = this.#open(text, start, keys);
+        const isRun = start > 0 && 'fields' in found;
+        run = isRun ? { head: text.slice(0, start), fields: found.fields } : undefined;
+        if (!isRun) opened.push(found);
+        work += 1;
+      }
+      if (run !== undefined) opened.push(receiptIn(run, position));
+      work += SHARED_TAG_WORK;
+      if (work < RECEIPTS_A_STEP) continue;
+      work = 0;
+      yield;
     }
     return opened;
   }
 
-  #open(
-    token: string | undefined,
-    keyId: number | undefined,
-    keys: readonly ReceiptKey[],
-  ): OpenedReceipt {
-    if (token === undefined || keyId === undefined) return { code: RECEIPT_CODE.MALFORMED };
+  /** With a position, which begins at `start`, it returns the fields of the run. */
+  #open(token: string, start: number, keys: readonly ReceiptKey[]): OpenedReceipt {
+    const keyId = keyIdOf(token);
+    if (keyId === undefined) return { code: RECEIPT_CODE.MALFORMED };
     const key = keys.find(({ id }) => id === keyId);
-    const fields = key && genuineFields(this.#tenant, key, token);
+    const fields =
+      key &&
+      (start === 0
+        ? genuineFields(this.#tenant, key, token)
+        : genuineFields(this.#tenant, key, token.slice(0, start - 1), RECEIPT.WIDTH + 1));
     return fields === undefined ? { code: RECEIPT_CODE.INVALID } : { fields };
   }
+}
+
+/** A genuine run. `head` is its token and the dot before a position. */
+interface Run {
+  readonly head: string;
+  readonly fields: readonly number[];
+}
+
+function receiptIn(run: Run, position: number): OpenedReceipt {
+  if (position >= run.fields[RECEIPT.WIDTH]!) return { code: RECEIPT_CODE.INVALID };
+  const fields = run.fields.slice(0, RECEIPT.WIDTH);
+  fields[RECEIPT.OFFSET]! += position;
+  return { fields };
 }

@@ -9,7 +9,7 @@ import { DIGEST_SIZE, ShortHmac } from './short-hmac.ts';
 const TAG_SIZE = 16;
 const TAG_LENGTH = 22;
 
-const TOKEN = /^r1\.\d{1,9}\.[\w-]{1,100}\.[\w-]{22}$/;
+const TOKEN = /^r1\.\d{1,9}\.[\w-]{1,100}\.[\w-]{22}(?:\.(?:0|[1-9]\d{0,5}))?$/;
 const DOT = 0x2e;
 const DIGIT_0 = 0x30;
 
@@ -35,21 +35,42 @@ export function keyIdOf(token: string): number | undefined {
   return id;
 }
 
-/** The token of `RECEIPT.WIDTH` fields. */
+/** Where the position of a receipt from a run begins, after its dot. 0 if the token has none. */
+export function positionStartOf(token: string): number {
+  const start = token.lastIndexOf('.') + 1;
+  return token.length - start < TAG_LENGTH ? start : 0;
+}
+
+/** The position at the end of a token; -1 if that is not a number in its shortest form. */
+export function positionIn(token: string, start: number): number {
+  const digitCount = token.length - start;
+  if (digitCount < 1 || digitCount > 6) return -1;
+  if (digitCount > 1 && token.charCodeAt(start) === DIGIT_0) return -1;
+  let position = 0;
+  for (let i = start; i < token.length; i += 1) {
+    const digit = token.charCodeAt(i) - DIGIT_0;
+    if (digit < 0 || digit > 9) return -1;
+    position = position * 10 + digit;
+  }
+  return position;
+}
+
+/** The token of a receipt's or a run's fields. */
 export function signedToken(tenant: string, key: ReceiptKey, fields: ArrayLike<number>): string {
   useTenant(tenant);
   let size = 0;
-  for (let i = 0; i < RECEIPT.WIDTH; i += 1) size = putVarint(FIELDS, size, fields[i]!);
+  for (let i = 0; i < fields.length; i += 1) size = putVarint(FIELDS, size, fields[i]!);
   const head = `${RECEIPT_PREFIX}${key.id}.`;
   const end = putBase64(FIELDS, size, putAscii(head, head.length));
   return text.toString('latin1', tokenStart, putTag(key, end));
 }
 
-/** The fields of a token that has a {@link keyIdOf}; undefined unless `key` has signed it for the tenant. */
+/** The fields of a token that has a {@link keyIdOf} and no position; undefined unless `key` has signed it for the tenant. */
 export function genuineFields(
   tenant: string,
   key: ReceiptKey,
   token: string,
+  width: number = RECEIPT.WIDTH,
 ): readonly number[] | undefined {
   useTenant(tenant);
   const fieldsEnd = token.length - TAG_LENGTH - 1;
@@ -67,7 +88,7 @@ export function genuineFields(
     bitCount += 6;
     if (bitCount >= 8) FIELDS[size++] = bits >> (bitCount -= 8);
   }
-  return decodeReceipt(FIELDS, size);
+  return decodeReceipt(FIELDS, size, width);
 }
 
 function useTenant(tenant: string): void {

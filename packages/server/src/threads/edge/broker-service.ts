@@ -98,7 +98,7 @@ export class BrokerService {
 
   async #submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
     const { broker, encryption } = this.#edge;
-    if (command.kind !== 'push' && command.kind !== 'transaction') {
+    if (command.kind !== 'push' && command.kind !== 'transaction' && command.kind !== 'jobs') {
       return broker.submit(command, options);
     }
     if (command.kind === 'transaction' && command.push?.links !== undefined) {

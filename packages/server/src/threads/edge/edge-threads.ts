@@ -210,8 +210,12 @@ export class EdgeThreads {
   #refreshFacts(): void {
     if (this.#serving === undefined) return;
     const { edge, facts } = this.#serving;
-    const { receiptKeys, calendar } = edge.broker;
-    if (receiptKeys !== facts.receiptKeys || calendar.steps !== facts.clockSteps)
+    const { receiptKeys, calendar, clusterVersion } = edge.broker;
+    if (
+      clusterVersion !== facts.clusterVersion ||
+      receiptKeys !== facts.receiptKeys ||
+      calendar.steps !== facts.clockSteps
+    )
       this.#publish(edge);
   }
 
@@ -230,8 +234,14 @@ export class EdgeThreads {
 
 /** What the workers of this edge must know now. */
 export function factsOf(edge: Edge): ClusterFacts {
-  const { hashKey, receiptKeys, calendar } = edge.broker;
-  return { hashKey, receiptKeys, clockSteps: calendar.steps, isFollower: isFollower(edge) };
+  const { hashKey, receiptKeys, calendar, clusterVersion } = edge.broker;
+  return {
+    hashKey,
+    receiptKeys,
+    clusterVersion,
+    clockSteps: calendar.steps,
+    isFollower: isFollower(edge),
+  };
 }
 
 function isFollower({ admin }: Edge): boolean {

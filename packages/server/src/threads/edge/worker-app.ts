@@ -3,6 +3,7 @@
 
 import type { Hono } from 'hono';
 import { ACK_API } from '../../api/ack/routes.ts';
+import { SUBMIT_API } from '../../api/jobs/routes.ts';
 import { LEASE_ACKS_API } from '../../api/lease-acks/routes.ts';
 import { bindHotRoutes } from '../../api/mounting/mount.ts';
 import { POP_API } from '../../api/pop/routes.ts';
@@ -23,6 +24,7 @@ const WORKER_ROUTES = [
   ACK_API,
   LEASE_ACKS_API,
   TRANSACTION_API,
+  SUBMIT_API,
   WATCH_API,
 ].flatMap(({ routes }) => routes);
 
