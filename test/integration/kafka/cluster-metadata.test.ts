@@ -1,6 +1,7 @@
 // What the Kafka ports of three members say about the cluster, while members come and go.
 
 import {
+  API_VERSIONS,
   CREATE_TOPICS,
   DESCRIBE_CLUSTER,
   ERROR,
@@ -112,4 +113,21 @@ test('a member without a quorum keeps the topics and the other brokers, and name
     errorCode: ERROR.LEADER_NOT_AVAILABLE,
     leaderId: -1,
   });
+});
+
+test('a Java client that keeps asking gets one response without topic ids', async () => {
+  await using own = await KafkaNodes.start();
+  const omissions = async (clientSoftwareName) => {
+    const client = await own.first.connect();
+    await client.request(API_VERSIONS, { clientSoftwareName, clientSoftwareVersion: '4.4.0' });
+    const found = [];
+    for (let i = 1; i <= 13; i += 1) {
+      const asked = { topics: [{ name: 'asked' }], allowAutoTopicCreation: true };
+      const [{ topicId, partitions }] = (await client.request(METADATA, asked)).topics;
+      expect(partitions[0].leaderId).toBe(1);
+      if (topicId.every((byte) => byte === 0)) found.push(i);
+    }
+    return found;
+  };
+  expect([await omissions('apache-kafka-java'), await omissions('librdkafka')]).toEqual([[6], []]);
 });

@@ -17,6 +17,7 @@ import type { Decoded, Encodable } from '../wire/schema.ts';
 import { describeCluster } from './describe-cluster.ts';
 import { partitionsOf } from './leaders.ts';
 import { listedBrokers } from './listed-brokers.ts';
+import { omitsTopicIds } from './stuck-clients.ts';
 
 type Asked = NonNullable<Decoded<typeof METADATA.request>['topics']>[number];
 type TopicResponse = Encodable<Decoded<typeof METADATA.response>['topics'][number]>;
@@ -33,6 +34,8 @@ const CREATIONS_MAX = 64;
 
 /** The memory of one partition, as objects and encoded. */
 const PARTITION_BYTES = 160;
+
+const NO_TOPIC_ID = new Uint8Array(16);
 
 /** The route of Metadata. */
 export const METADATA_ROUTE: Route = route({
@@ -57,13 +60,15 @@ export const METADATA_ROUTE: Route = route({
     );
     const cluster = describeCluster(port);
     const nodeIds = isConfirmed ? cluster.brokers.map(({ nodeId }) => nodeId) : [];
+    const hasIds = !isConfirmed || asked?.some(isById) === true || !omitsTopicIds(context);
+    const rendered = await port.paced(render(all, nodeIds, epoch, context));
     return {
       ...cluster,
       // A member that is cut off must not make its clients forget the others.
       brokers: isConfirmed
         ? await listedBrokers(cluster.brokers, context)
         : port.members.lastKnown(),
-      topics: await port.paced(render(all, nodeIds, epoch, context)),
+      topics: hasIds ? rendered : rendered.map((it) => ({ ...it, topicId: NO_TOPIC_ID })),
     };
   },
   refuse({ topics }, { errorCode, errorMessage }, context) {

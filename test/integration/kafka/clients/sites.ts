@@ -4,9 +4,11 @@ import assert from 'node:assert/strict';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
 import { reservePort } from '@queen-ts/base/testing';
 import { propertiesFile } from '@queen-ts/bench/apache-kafka';
 import type { Stage } from '@queen-ts/bench/stage';
+import { FETCH } from '@queen-ts/kafka/testing';
 import { cli } from '../../../e2e/cluster/backup/operator.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { ownClass } from './java.ts';
@@ -67,6 +69,11 @@ export async function changeOfSite(stage: Stage): Promise<string> {
 
 /** A Java consumer reads from a restored copy, and is then moved back to the original, whose leader epoch is lower. */
 export async function movingBack(stage: Stage): Promise<string> {
+  const same = await moveBack(stage, true);
+  return `${same}; where its leader does not exist, ${await moveBack(stage, false)}`;
+}
+
+async function moveBack(stage: Stage, hasLeader: boolean): Promise<string> {
   const port = await reservePort();
   const address = `127.0.0.1:${port}`;
   // Only a client that bootstraps again forgets the epoch.
@@ -74,7 +81,10 @@ export async function movingBack(stage: Stage): Promise<string> {
     const settings = { 'bootstrap.servers': address, 'metadata.recovery.strategy': strategy };
     return ownClass('Driver', [propertiesFile(stage, settings)]);
   });
-  const original = await startSite(stage, address);
+  const environment = { QUEEN_RAFT_NODE_ID: hasLeader ? '1' : '7' };
+  const original = await startSite(stage, hasLeader ? address : undefined, undefined, {
+    environment,
+  });
   const post = ({ node }, path, body) =>
     stage.connect(node).request('POST', `/api/v1/${path}`, body);
   await post(original, 'configure', { queue: 't', options: { kafkaPartitions: 1 } });
@@ -86,9 +96,11 @@ export async function movingBack(stage: Stage): Promise<string> {
   await post(restored, 'push', { items: [{ queue: 't', payload: 2 }] });
   await post(original, 'push', { items: [{ queue: 't', payload: 3 }] });
   let site = restored;
-  const name = createServer((it) =>
-    pipeline(it, connect(site.kafkaPort, '127.0.0.1'), it, () => {}),
-  );
+  const name = createServer((it) => {
+    const node = connect(site.kafkaPort, '127.0.0.1');
+    if (hasLeader || site === restored) pipeline(it, node, it, () => {});
+    else pipeline(it, withoutFetches, node, it, () => {});
+  });
   name.listen(port, '127.0.0.1').unref();
   const readers = commands.map((it) => new Program(stage, it));
   for (const reader of readers) reader.write('follow t\n');
@@ -104,20 +116,44 @@ export async function movingBack(stage: Stage): Promise<string> {
   return `with a new bootstrap it ${again}, and without one it ${without}`;
 }
 
-async function startSite(stage: Stage, address: string, source?: string, setup = {}) {
+/** Passes requests on, and breaks the connection at a fetch. So it is like a cluster in which only the old leader is gone. */
+async function* withoutFetches(requests: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let rest = Buffer.alloc(0);
+  for await (const chunk of requests) {
+    rest = Buffer.concat([rest, chunk]);
+    while (rest.length >= 6 && rest.length >= 4 + rest.readInt32BE(0)) {
+      if (rest.readInt16BE(4) === FETCH.key) {
+        // The responses to earlier requests still arrive.
+        await pause(200);
+        throw new Error('a fetch');
+      }
+      yield rest.subarray(0, 4 + rest.readInt32BE(0));
+      rest = rest.subarray(4 + rest.readInt32BE(0));
+    }
+  }
+}
+
+/** Without `address` it advertises its own. */
+async function startSite(
+  stage: Stage,
+  address: string | undefined,
+  source?: string,
+  setup: { environment?: object; dataDirectory?: string } = {},
+) {
   const kafkaPort = await reservePort();
   const environment = {
     QUEEN_KAFKA_EMBEDDED: 'true',
     QUEEN_KAFKA_ADDR: `127.0.0.1:${kafkaPort}`,
-    QUEEN_KAFKA_ADVERTISED_ADDR: address,
+    QUEEN_KAFKA_ADVERTISED_ADDR: address ?? `127.0.0.1:${kafkaPort}`,
     QUEEN_LINK_TOKEN: TOKEN,
+    ...setup.environment,
     ...(source && {
       QUEEN_LINK_STANDBY: 'true',
       QUEEN_LINK_SOURCE: source,
       QUEEN_LINK_SOURCE_TOKEN: TOKEN,
     }),
   };
-  return { kafkaPort, node: await stage.node({ environment, ...setup }) };
+  return { kafkaPort, node: await stage.node({ ...setup, environment }) };
 }
 
 function standby(...args: string[]) {
