@@ -93,6 +93,7 @@ export type {
   SubscribeOutcome,
 } from './commands/admin-outcomes.ts';
 export {
+  checksOwnGrants,
   clusterVersionOf,
   commandKinds,
   growsDisk,

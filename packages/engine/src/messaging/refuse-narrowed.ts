@@ -1,6 +1,14 @@
-// Checks the command of a key or client token against its grants. A kind of command that is not listed here is refused.
+// Checks the command of a key or client token against its grants. A kind of command that is not listed here is refused,
+// unless it has the trait `checksOwnGrants`.
 
-import { allows, deniedNeed, LOCKS_NAMESPACE, needsOfPush, RECEIPT } from '@queen-ts/protocol';
+import {
+  allows,
+  checksOwnGrants,
+  deniedNeed,
+  LOCKS_NAMESPACE,
+  needsOfPush,
+  RECEIPT,
+} from '@queen-ts/protocol';
 import type { Command, JobItem, KvOp, Layers, Need, Refused } from '@queen-ts/protocol';
 import { hasLostFilter } from '../state/routing/deleted-filters.ts';
 import type { State } from '../state/state.ts';
@@ -68,10 +76,7 @@ class Check {
       return deniedNeed(layers, needs);
     }
     if (command.kind === 'jobs') return deniedNeed(layers, command.items.flatMap(needsOfJob));
-    // Its planner checks the grant, because only the record names the partition.
-    if (command.kind === 'changeJob') return undefined;
-    // Its planner checks the grant, because only the pool names the partitions of a key.
-    if (command.kind === 'pausePoolKey') return undefined;
+    if (checksOwnGrants(command)) return undefined;
     if (command.kind !== 'transaction') return this.#problemOfSettling(command);
     const { acks, settles = [], push, riders = [], requiredReceipts } = command;
     for (const part of [...acks, ...settles, push, ...(riders as readonly Command[])]) {

@@ -195,6 +195,11 @@ export function namedQueuesOf(command: Command): readonly string[] | undefined {
   return traitsOf(command.kind).namedQueues?.(command);
 }
 
+/** Whether a command's planner checks the grants of a key or client token. */
+export function checksOwnGrants(command: Command): boolean {
+  return traitsOf(command.kind).checksOwnGrants === true;
+}
+
 /** Bytes of users' data that a command holds. */
 export function payloadBytesOf(command: Command): number {
   return valueOf(traitsOf(command.kind).payloadBytes ?? 0, command);

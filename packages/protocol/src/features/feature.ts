@@ -31,6 +31,8 @@ export interface CommandTraits<C extends Kinded, O extends Kinded> {
    * tenants and to tokens with grants.
    */
   readonly namedQueues?: (command: C) => readonly string[];
+  /** Lets a key or client token send it. Its planner checks their grants, because only the state names the partition. */
+  readonly checksOwnGrants?: true;
   /** Bytes of users' data that it holds while queued; they count against the priority's limit. Default 0. */
   readonly payloadBytes?: Trait<C, number>;
   /** Whether it counts against the limit of multi-step commands. Default false. */

@@ -14,7 +14,7 @@ import { removingRows } from '../../state/tenancy/remove-rows.ts';
 import { chargeWork } from '../../state/work.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 import { walk } from '../pop/candidates.ts';
-import { planPausePoolKey, planSetPool, planSetPoolKey } from './plan.ts';
+import { POOL_CHANGES } from './plan.ts';
 import { applyPriority, reviewPriority } from './priorities.ts';
 import { planReadPoolKeys } from './queries.ts';
 import { planReadPoolMemory } from './read-memory.ts';
@@ -26,9 +26,7 @@ const JOB = 'pool upkeep';
 
 export const POOLS: EngineFeature = {
   commands: {
-    setPool: planSetPool,
-    setPoolKey: planSetPoolKey,
-    pausePoolKey: planPausePoolKey,
+    ...POOL_CHANGES,
     readPoolKeys: planReadPoolKeys,
     readPoolMemory: planReadPoolMemory,
   },

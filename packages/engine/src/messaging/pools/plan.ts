@@ -21,13 +21,20 @@ const refused = (code: Refused['code'], message: string): Refused => ({
   message,
 });
 
+/** The planners, by the kind of their command. */
+export const POOL_CHANGES = {
+  setPool: planSetPool,
+  setPoolKey: planSetPoolKey,
+  pausePoolKey: planPausePoolKey,
+};
+
 /** Whether the caller has grants for all queues of a pool. Any other pool does not exist for it. */
 export function seesPool({ grants }: Pick<Scope, 'grants'>, { groups }: PoolDefinition): boolean {
   return groups.every(({ queue }) => isGranted(grants, queue));
 }
 
 /** Creates, replaces or removes a pool. The same definition again changes nothing. */
-export function planSetPool(
+function planSetPool(
   context: PlanContext,
   { pool: name, definition }: CommandOf<'setPool'>,
 ): OutcomeFor<'setPool'> | Refused {
@@ -57,7 +64,7 @@ export function planSetPool(
   return typeof result === 'string' ? { kind: 'setPool', result } : result;
 }
 
-export function planSetPoolKey(
+function planSetPoolKey(
   context: PlanContext,
   { pool: name, key, override }: CommandOf<'setPoolKey'>,
 ): OutcomeFor<'setPoolKey'> | Refused {
@@ -72,7 +79,7 @@ export function planSetPoolKey(
 }
 
 /** As for a group, a pause never shortens one that is in force. */
-export function planPausePoolKey(
+function planPausePoolKey(
   context: PlanContext,
   command: CommandOf<'pausePoolKey'>,
 ): OutcomeFor<'pausePoolKey'> | Refused {

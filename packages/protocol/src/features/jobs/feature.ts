@@ -89,6 +89,7 @@ const CHANGE_OUTCOME = storedRecord('changeJob', { state: field.oneOf(...JOB_STA
 const CHANGE: FeatureCommandTraits<ChangeJobCommand, RecordOf<typeof CHANGE_OUTCOME>> = {
   kind: 'changeJob',
   outcome: CHANGE_OUTCOME,
+  checksOwnGrants: true,
   priority: 'settle',
   growsDisk: ({ action, result }) => action === 'progress' || isLargeResult(result),
   // The planner checks the grant for the job's queue.

@@ -182,6 +182,7 @@ const PAUSE_KEY: FeatureCommandTraits<PausePoolKeyCommand, RecordOf<typeof PAUSE
   ...TRAITS,
   kind: 'pausePoolKey',
   outcome: PAUSE_KEY_OUTCOME,
+  checksOwnGrants: true,
   namedQueues: ({ target }) => ('queue' in target ? [target.queue] : []),
 };
 
