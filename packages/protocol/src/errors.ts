@@ -63,6 +63,7 @@ export const ERRORS = {
   /** A promotion or a change of the fence does not fit the state of the two sites. */
   link_conflict: { status: 409, retryable: false, outcome: 'notApplied' },
   feed_reset: { status: 409, retryable: false, outcome: 'notApplied' },
+  precondition_failed: { status: 409, retryable: false, outcome: 'notApplied' },
   job_not_held: { status: 409, retryable: false, outcome: 'notApplied' },
   has_readers: { status: 409, retryable: false, outcome: 'notApplied' },
   has_copies: { status: 409, retryable: false, outcome: 'notApplied' },

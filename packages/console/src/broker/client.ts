@@ -49,6 +49,11 @@ token.subscribe(() => {
   toasts.set([]);
 });
 
+/** A client whose changes are refused if their queue or group is gone. `condition` is `true` or the queue's id. */
+export function clientIfExists(condition: string): Queen {
+  return new Queen({ ...IMPATIENT, headers: { 'queen-if-exists': condition } });
+}
+
 /** Whether `error` is a response with this status. */
 export function hasStatus(error: unknown, status: number): boolean {
   return error instanceof QueenError && error.status === status;

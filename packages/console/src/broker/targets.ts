@@ -11,11 +11,12 @@ export function findQueue(queue: string): Promise<QueueDetail | null> {
 }
 
 /** A queue. One that was created again under its name is another. */
-export function shownQueue({ name, createdAt }: QueueDetail): Shown {
+export function shownQueue({ name, id }: QueueDetail): Shown {
   return {
     names: { Queue: name },
+    ifExists: id,
     async verify() {
-      if ((await findQueue(name))?.createdAt !== createdAt) throw deleted('queue');
+      if ((await findQueue(name))?.id !== id) throw deleted('queue');
     },
   };
 }
@@ -24,6 +25,7 @@ export function shownQueue({ name, createdAt }: QueueDetail): Shown {
 export function shownGroup(queue: string, group: string): Shown {
   return {
     names: { Queue: queue, Group: groupLabel(group) },
+    ifExists: 'true',
     async verify() {
       const rows = await queen.admin.listConsumerGroups({ queue, group });
       if (rows.length === 0) throw deleted('group');

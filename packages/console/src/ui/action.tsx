@@ -2,6 +2,7 @@
 // first, runs the action, and reports how it ended.
 
 import { QueenError } from '@queen-ts/client';
+import type { Queen } from '@queen-ts/client';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { useEffect, useRef, useState } from 'react';
 import type { ReactNode } from 'react';
@@ -9,7 +10,7 @@ import { useAccess } from '../app/access.ts';
 import type { Permission } from '../app/access.ts';
 import { createStore, useStore } from '../app/store.ts';
 import { toast } from '../app/toasts.ts';
-import { token } from '../broker/client.ts';
+import { clientIfExists, queen, token } from '../broker/client.ts';
 import { Dialog } from './dialog.tsx';
 import { Field } from './fields.tsx';
 import { Icon } from './icon.tsx';
@@ -45,10 +46,10 @@ export function Action(props: {
   readonly on?: Shown['names'];
   readonly children: ReactNode;
 }): ReactNode {
-  const { names, verify, isStale } = useShown();
+  const { names, isStale, ...target } = useShown();
   if (!useAccess().can(props.needs)) return null;
   const dialog = (
-    <Showing names={{ ...names, ...props.on }} verify={verify}>
+    <Showing names={{ ...names, ...props.on }} {...target}>
       {props.children}
     </Showing>
   );
@@ -76,8 +77,8 @@ interface ConfirmProps {
   readonly isStoppable?: boolean;
   /** A name that the person must type first. */
   readonly typedName?: string;
-  /** Resolves with a sentence that says what happened. */
-  readonly run: () => Promise<string>;
+  /** Resolves with a sentence that says what happened. A change through `client` creates no queue or group again. */
+  readonly run: (client: Queen) => Promise<string>;
   /** What the action affects, and its fields. */
   readonly children: ReactNode;
 }
@@ -135,7 +136,7 @@ function useRun(
   title: string,
   run: ConfirmProps['run'],
 ): { readonly start: () => void; readonly isPending: boolean; readonly error: Error | null } {
-  const { verify } = useShown();
+  const { verify, ifExists } = useShown();
   const queries = useQueryClient();
   const [owner] = useState(token.get);
   // `isPending` changes only with the next render, which a second click can precede.
@@ -148,7 +149,7 @@ function useRun(
   const { mutate, isPending, error } = useMutation({
     async mutationFn() {
       await verify?.();
-      return run();
+      return run(ifExists === undefined ? queen : clientIfExists(ifExists));
     },
     onSuccess(text) {
       if (token.get() === owner) toast(text);

@@ -9,7 +9,9 @@ import { createStore, useStore } from '../app/store.ts';
 export interface Shown {
   /** By label, such as `{ Queue: 'orders' }`. Undefined and empty ones are left out. */
   readonly names?: Readonly<Record<string, string | undefined>> | undefined;
-  /** Rejects if it is gone. */
+  /** The value of `Queen-If-Exists`, with which the broker refuses a change that comes after a deletion. */
+  readonly ifExists?: string | undefined;
+  /** Rejects if it is gone. That is for the actions whose routes take no condition, such as a push. */
   readonly verify?: (() => Promise<void>) | undefined;
   /** Whether it belongs to an earlier filter or page, and stands in for data that is loading. */
   readonly isStale?: boolean | undefined;
@@ -25,6 +27,7 @@ export function Showing({ children, ...own }: Shown & { readonly children: React
   const outer = use(ShownContext);
   const shown: Shown = {
     names: { ...outer.names, ...own.names },
+    ifExists: outer.ifExists ?? own.ifExists,
     async verify() {
       await outer.verify?.();
       await own.verify?.();

@@ -21,6 +21,7 @@ import { planRelease } from './pop/release.ts';
 import { planPush } from './push/push.ts';
 import { planConfigure } from './queues/configure.ts';
 import { planDeleteQueue } from './queues/delete.ts';
+import { refuseMissing } from './refuse-missing.ts';
 import { refuseNarrowed } from './refuse-narrowed.ts';
 import { planTransaction } from './transaction/transaction.ts';
 
@@ -49,6 +50,8 @@ function refuseReports(
 }
 
 function dispatch(context: PlanContext, command: Command): Outcome {
+  const missing = refuseMissing(context, command);
+  if (missing !== undefined) return missing;
   switch (command.kind) {
     case 'push':
       return planPush(context, command);

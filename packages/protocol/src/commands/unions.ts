@@ -31,8 +31,19 @@ import type {
   TransactionOutcome,
 } from './outcomes.ts';
 
+/** A change that is refused unless this queue, and this group of it, exist. */
+interface Conditional {
+  readonly ifExists?: {
+    readonly queue: string;
+    readonly group: string | undefined;
+    /** The id that the queue must have, as a UUID in lower case. */
+    readonly queueId: string | undefined;
+  };
+}
+
 /** Every prepared command. */
 export type Command = Scoped &
+  Conditional &
   (
     | PushCommand
     | PopCommand

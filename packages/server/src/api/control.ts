@@ -69,7 +69,11 @@ export async function submitCommand<K extends ControlCommand['kind']>(
   command: ControlCommand & { readonly kind: K },
 ): Promise<OutcomeFor<K>> {
   const { timeoutMs = edge.config.statementTimeoutMs } = write;
-  const outcome = await edge.broker.submit(command, requestOptions(edge, { ...write, timeoutMs }));
+  const { queue, group } = command as { readonly queue: string; readonly group?: string };
+  const sent = write.ifExists
+    ? { ...command, ifExists: { ...write.ifExists, queue, group } }
+    : command;
+  const outcome = await edge.broker.submit(sent, requestOptions(edge, { ...write, timeoutMs }));
   if (outcome.kind === 'refused') throw refusal(outcome);
   // The planner returns the outcome kind that belongs to each command.
   return outcome as OutcomeFor<K>;

@@ -1,10 +1,11 @@
-// What travels with a write besides its command: its deadline, and the id under which a client repeats
+// What travels with a write besides its command: its deadline, its condition, and the id under which a client repeats
 // it (`Idempotency-Key`).
 
 import { hash } from 'node:crypto';
 
+import { parseUuid } from '@queen-ts/base';
 import type { RequestOptions } from '@queen-ts/cluster';
-import { accessKey, BrokerError, clientRequestId } from '@queen-ts/protocol';
+import { accessKey, BrokerError, clientRequestId, readBoolean } from '@queen-ts/protocol';
 import type { RequestId } from '@queen-ts/protocol';
 import { deadlineIn } from '../edge.ts';
 import type { HotEdge } from '../edge.ts';
@@ -19,6 +20,20 @@ const HEADER = 'idempotency-key';
 export interface Write {
   readonly exchange: Exchange;
   readonly body?: Uint8Array | undefined;
+  /** Set if its commands must create no queue or group. */
+  readonly ifExists?: { readonly queueId: string | undefined } | undefined;
+}
+
+/** Reads `Queen-If-Exists`. Throws `bad_request`. */
+export function readIfExists(exchange: Exchange): Write['ifExists'] {
+  const value = requestHeader(exchange, 'queen-if-exists') ?? 'false';
+  const isSet = readBoolean(value);
+  if (isSet !== undefined) return isSet ? { queueId: undefined } : undefined;
+  if (parseUuid(value) !== undefined) return { queueId: value.toLowerCase() };
+  throw new BrokerError(
+    'bad_request',
+    'Queen-If-Exists must be true, false or the id of the queue',
+  );
 }
 
 /**

@@ -68,6 +68,8 @@ export interface Operation {
   readonly takesIdempotencyKey?: boolean;
   /** Whether `Queen-Accept-Late` is looked at. */
   readonly acceptsLate?: boolean;
+  /** Whether `Queen-If-Exists` is looked at. The route's commands must have a `queue`. */
+  readonly takesIfExists?: boolean;
   readonly body?: RequestBody;
   /** The route's own responses, by status. */
   readonly responses: Readonly<Record<number, ResponseShape>>;

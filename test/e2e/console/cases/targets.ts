@@ -139,6 +139,44 @@ export function targetCases(scene: () => Scene): void {
     await refuses('Save', 'the queue has been deleted');
   });
 
+  test('creates nothing again that is deleted while a form is on its way', async () => {
+    const { queen, open } = inTenant(scene(), 'racing');
+    const join = () => queen.queue('q').group('g').wait(false).pop();
+    await queen.queue('q').push({ data: 1 });
+    await join();
+    const page = await open(at('groups', 'g', 'queues', 'q'));
+    let remove = (): Promise<unknown> => queen.admin.deleteConsumerGroupForQueue('g', 'q');
+    await page.route('**/api/v1/**', async (route) => {
+      if (route.request().method() !== 'GET') await remove();
+      await route.continue();
+    });
+    const refuses = async (verb: string, why: string) => {
+      const dialog = page.locator('dialog:not(.drawer)');
+      await button(dialog, verb).click();
+      await expectText(dialog.getByRole('alert'), why);
+      await button(dialog, 'Cancel').click();
+    };
+    for (const [label, verb] of [
+      ['Change limits', 'Save'],
+      ['Pause', 'Pause'],
+      ['Switch mode', 'Switch'],
+      ['Seek', 'Seek'],
+    ] as const) {
+      const dialog = await openDialog(page, label);
+      if (verb === 'Save') await dialog.getByLabel('Messages in flight').fill('5');
+      await refuses(verb, 'has no group');
+      expect(await queen.admin.listConsumerGroups({ queue: 'q' })).toEqual([]);
+      await join();
+      await page.reload();
+    }
+
+    await goTo(page, `${at('queues', 'q')}?tab=options`);
+    remove = () => queen.queue('q').delete();
+    await openDialog(page, 'Edit', page.getByRole('row').filter({ hasText: 'leaseTime' }).first());
+    await refuses('Save', 'does not exist');
+    await expect(queen.admin.getQueue('q')).rejects.toMatchObject({ status: 404 });
+  });
+
   test('keeps the expiry, the digits and the draft of a value', async () => {
     const { queen, open } = inTenant(scene(), 'editor');
     await queen.kv.put('n', '..', new JsonText('1.50'), { ttl: '1h' });

@@ -1,6 +1,6 @@
 // The limits of a group: the card that shows them, and the dialog that changes them.
 
-import type { FlowControl, PoolOverride, RateLimit } from '@queen-ts/client';
+import type { FlowControl, PoolOverride, RateLimit, Queen } from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -66,8 +66,8 @@ function LimitsDialog({
   const [rate, setRate] = useState(draftOf(current.rate));
   const [partitionRate, setPartitionRate] = useState(draftOf(current.partitionRate));
   const [maxInFlight, setMaxInFlight] = useState(String(current.maxInFlight ?? ''));
-  const run = async (): Promise<string> => {
-    await queen.admin.setLimits(queue, group, {
+  const run = async (client: Queen): Promise<string> => {
+    await client.admin.setLimits(queue, group, {
       rate: rateOf(rate),
       partitionRate: rateOf(partitionRate),
       maxInFlight: numberOf(maxInFlight),

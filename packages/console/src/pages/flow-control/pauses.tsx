@@ -1,6 +1,12 @@
 // Pauses of queues and groups: the notice that says who paused, and the actions that pause and resume.
 
-import type { Explanation, FlowControl, FlowControlList, PauseOptions } from '@queen-ts/client';
+import type {
+  Explanation,
+  FlowControl,
+  FlowControlList,
+  PauseOptions,
+  Queen,
+} from '@queen-ts/client';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -118,12 +124,12 @@ function scopeOf({ group, partition }: Omit<Target, 'queue'>): string {
 
 function PauseDialog(target: Target): ReactNode {
   const { queue, group, partition } = target;
-  const pause = (options: PauseOptions): Promise<unknown> =>
+  const pause = (options: PauseOptions, { admin }: Queen): Promise<unknown> =>
     group
       ? partition
-        ? queen.admin.pausePartition(queue, group, partition, options)
-        : queen.admin.pauseGroup(queue, group, options)
-      : queen.admin.pauseQueue(queue, options);
+        ? admin.pausePartition(queue, group, partition, options)
+        : admin.pauseGroup(queue, group, options)
+      : admin.pauseQueue(queue, options);
   return (
     <PauseForm
       scope={scopeOf(target)}
@@ -140,15 +146,15 @@ function PauseDialog(target: Target): ReactNode {
 export function PauseForm(props: {
   readonly scope: string;
   readonly name: string;
-  readonly pause: (options: PauseOptions) => Promise<unknown>;
+  readonly pause: (options: PauseOptions, client: Queen) => Promise<unknown>;
   readonly children: ReactNode;
 }): ReactNode {
   const [end, setEnd] = useState<'resumed' | 'timed'>('resumed');
   const [minutes, setMinutes] = useState('15');
   const [reason, setReason] = useState('');
-  const run = async (): Promise<string> => {
+  const run = async (client: Queen): Promise<string> => {
     const durationMs = end === 'timed' ? Math.round(Number(minutes) * MINUTE_MS) : undefined;
-    await props.pause({ durationMs, reason, by: 'console' });
+    await props.pause({ durationMs, reason, by: 'console' }, client);
     return `Paused ${props.name}.`;
   };
   return (

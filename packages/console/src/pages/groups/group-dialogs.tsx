@@ -1,6 +1,6 @@
 // The dialogs that change a consumer group: seek, switch mode, delete.
 
-import type { GroupMode } from '@queen-ts/client';
+import type { GroupMode, Queen } from '@queen-ts/client';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
@@ -30,10 +30,10 @@ interface SeekProps extends GroupOnQueue {
 export function SeekDialog({ group, queue, partition, pending }: SeekProps): ReactNode {
   const [target, setTarget] = useState<'time' | 'start' | 'end'>('time');
   const [time, setTime] = useState(() => formatTime(Date.now() - HOUR_MS).replace(' ', 'T'));
-  const run = async (): Promise<string> => {
+  const run = async (client: Queen): Promise<string> => {
     const timestamp = new Date(target === 'time' ? time : 0);
     const position = target === 'end' ? { toEnd: true as const } : { timestamp };
-    const result = await queen.admin.seekConsumerGroup(group, queue, { ...position, partition });
+    const result = await client.admin.seekConsumerGroup(group, queue, { ...position, partition });
     return `Moved ${groupLabel(group)} in ${plural(result.partitionsUpdated, 'partition')}.`;
   };
   return (
@@ -88,8 +88,8 @@ export function ModeDialog({
 }: GroupOnQueue & { readonly current: GroupMode }): ReactNode {
   const [inFlight, setInFlight] = useState<'refuse' | 'drain' | 'force'>('drain');
   const mode = current === 'pop' ? 'ordered' : 'pop';
-  const run = async (): Promise<string> => {
-    const { state } = await queen.queue(queue).group(group).setMode(mode, { inFlight });
+  const run = async (client: Queen): Promise<string> => {
+    const { state } = await client.queue(queue).group(group).setMode(mode, { inFlight });
     return state === 'draining'
       ? `${groupLabel(group)} switches to ${mode} mode when its messages in flight are settled.`
       : `${groupLabel(group)} is in ${mode} mode.`;

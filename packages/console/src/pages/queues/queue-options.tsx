@@ -1,11 +1,10 @@
 // The options of a queue, each with its meaning, and the dialog that changes one.
 
-import type { QueueOptions } from '@queen-ts/client';
+import type { Queen, QueueOptions } from '@queen-ts/client';
 import { hasRetention, QUEUE_OPTION_ROWS as ROWS } from '@queen-ts/client/internal';
 import type { QueueDetail, QueueOptionRow } from '@queen-ts/client/internal';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
-import { queen } from '../../broker/client.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
 import { Field } from '../../ui/fields.tsx';
 import { Card } from '../../ui/page.tsx';
@@ -92,8 +91,8 @@ function EditDialog(props: { queue: string; option: Option }): ReactNode {
   const { queue, option } = props;
   const mayDelete = ROWS[option.name].mayRemove === true;
   const [text, setText] = useState(option.value);
-  const run = async (): Promise<string> => {
-    const { options } = await queen
+  const run = async (client: Queen): Promise<string> => {
+    const { options } = await client
       .queue(queue)
       .config({ [option.name]: parseValue(text) })
       .create();

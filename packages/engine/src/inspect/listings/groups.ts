@@ -6,13 +6,14 @@ import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { queuesOfGroup } from '../../messaging/groups/queries.ts';
 import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import { memoryOf } from '../../messaging/requests/repeats.ts';
+import { groupExists } from '../../messaging/groups/create.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
 import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
 import { eachPartition, lagSeconds, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { findOldestUs, unreadLag } from '../totals/lag.ts';
-import { isListedGroup, readGroupLag, readGroupTotals } from '../totals/queries.ts';
+import { readGroupLag, readGroupTotals } from '../totals/queries.ts';
 import type { GroupTotals } from '../totals/queries.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
 
@@ -77,7 +78,7 @@ export function* readGroups(
   );
   for (const queue of yield* consumedQueues(view, filter.queue)) {
     for (const group of queue.groups) {
-      if (isListedGroup(view, group) && (name === '' || group.name === name)) page.offer(group);
+      if (groupExists(view.state, group) && (name === '' || group.name === name)) page.offer(group);
     }
     if (view.spend(2 + queue.groups.length * 8)) yield;
   }

@@ -1,6 +1,7 @@
 // The totals of every queue and of every group in it, for metrics and listings. No partition is visited
 // unless it has messages in flight.
 
+import { groupExists } from '../../messaging/groups/create.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -124,12 +125,6 @@ export function* readTotals(
   return totals;
 }
 
-/** Whether a group is subscribed, is configured or has a cursor. */
-export function isListedGroup({ state }: EngineView, group: GroupState): boolean {
-  const hasMode = group.isPopMode || Object.keys(group.consumption.options).length > 0;
-  return group.cursors > 0 || group.isRegistered || hasMode || state.flow.groups.has(group);
-}
-
 /** Reads the totals of one group. */
 export function* readGroupTotals(view: EngineView, group: GroupState): Read<GroupTotals> {
   const lag = yield* readGroupLag(view, group);
@@ -148,7 +143,7 @@ export function* readGroupTotals(view: EngineView, group: GroupState): Read<Grou
 }
 
 function isOnlyDeadLetters(view: EngineView, group: GroupState): boolean {
-  return group.deadLetters > 0 && !isListedGroup(view, group);
+  return group.deadLetters > 0 && !groupExists(view.state, group);
 }
 
 /** Reads the age of a group's oldest pending message. */

@@ -53,6 +53,12 @@ export function refuseBeingDeleted(queue: QueueState, group: string): Refused | 
   return { kind: 'refused', code: 'retry', message };
 }
 
+/** Whether a group is subscribed, is configured or has a cursor. The row of a deleted one stays for its dead letters. */
+export function groupExists(state: State, group: GroupState): boolean {
+  const hasMode = group.isPopMode || Object.keys(group.consumption.options).length > 0;
+  return group.cursors > 0 || group.isRegistered || hasMode || state.flow.groups.has(group);
+}
+
 /** The refusal of a request that would need another group. */
 export function tooManyGroups(context: PlanContext): Refused {
   if (context.spent.group) return noNumberLeft('group');

@@ -24,6 +24,7 @@ export const CONFIGURE_API = feature({ section: 'Queues', scope: 'tenant', schem
   route({
     on: 'POST /api/v1/configure',
     id: 'configure',
+    takesIfExists: true,
     role: 'read-write',
     input: { createsNames: true, countsValuesFirst: true },
     summary: 'Creates a queue or changes its options.',

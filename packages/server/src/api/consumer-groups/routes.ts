@@ -53,6 +53,7 @@ const DELETED = {
 };
 
 const SEEK = {
+  takesIfExists: true,
   description:
     'Seeks to the end, or to the first message appended at or after a time. Active leases are ' +
     'dropped and missing cursors are created.',

@@ -12,6 +12,7 @@ import { pathRest, pathSegment } from '../../http/request/target.ts';
 import { pacedJson } from '../../http/response/paced-json.ts';
 import type { RouteFacts } from '../../http/route-facts.ts';
 import { queryOf, takeBody } from '../control.ts';
+import { readIfExists } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
 import type { AppContext, Handler, RouteRecord } from '../route.ts';
 import { Reply } from './bodies.ts';
@@ -105,7 +106,8 @@ export function route<
   const respond = async (given: Omit<Call, 'exchange' | 'params' | 'query'>): Promise<Response> => {
     const [{ edge }, { exchange }] = [given, given.write];
     const [params, query] = [readParams(exchange, facts), readQuery(exchange, contract.query)];
-    const call = { ...given, exchange, params, query };
+    const ifExists = facts.takesIfExists === true ? readIfExists(exchange) : undefined;
+    const call = { ...given, write: { ...given.write, ifExists }, exchange, params, query };
     const result = await handle(call as Parameters<typeof handle>[0]);
     if (result instanceof Response) return result;
     return result instanceof Reply
@@ -160,6 +162,7 @@ function factsOf(
   const isPublic = given.role === 'public';
   const isRead = method === 'GET' || given.role === 'read-only' || submitsNothing === true;
   const usual = isRead ? (given.body ? BODY_READ_ERRORS : READ_ERRORS) : WRITE_ERRORS;
+  const ofCondition = given.takesIfExists === true ? (['precondition_failed'] as const) : [];
   return {
     takesIdempotencyKey: !isRead && !isPublic,
     ...given,
@@ -167,7 +170,7 @@ function factsOf(
     path,
     query: Object.entries(parameters).map(([name, it]) => ({ name, ...it })),
     responses: query === undefined ? responses : { 400: BAD_QUERY, ...responses },
-    errors: [...new Set([...(isPublic ? [] : usual), ...errors])],
+    errors: [...new Set([...(isPublic ? [] : usual), ...errors, ...ofCondition])],
   };
 }
 

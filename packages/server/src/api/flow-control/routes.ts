@@ -33,6 +33,7 @@ const DONE = { success: true, changed: true } as const;
 
 const CHANGE = {
   role: 'read-write',
+  takesIfExists: true,
   errors: ['storage_quota_exceeded'],
   responses: {
     200: returns(schemas.FlowControlChange, { ...DONE, groupCreated: false, ...LIMITED }),

@@ -249,6 +249,15 @@ const LATE_HEADER: ParameterObject = {
   schema: { type: 'boolean' },
 };
 
+const IF_EXISTS_HEADER: ParameterObject = {
+  name: 'Queen-If-Exists',
+  in: 'header',
+  required: false,
+  description:
+    'With `true`, the request is refused if its queue or group is missing. With the `id` of the queue, also if that has another.',
+  schema: { type: 'string' },
+};
+
 function parametersOf(record: RouteRecord): ParameterObject[] {
   const { path, query, scope, takesIdempotencyKey, hasRestParameter } = record;
   const segments = [...path.matchAll(/:(\w+)/g)].map(([, name = '']): ParameterObject => ({
@@ -273,6 +282,7 @@ function parametersOf(record: RouteRecord): ParameterObject[] {
     ...(query ?? []).map(queryParameter),
     ...(takesIdempotencyKey === true ? [key] : []),
     ...(record.acceptsLate === true ? [LATE_HEADER] : []),
+    ...(record.takesIfExists === true ? [IF_EXISTS_HEADER] : []),
     ...(scope === 'tenant' ? [TENANT_HEADER] : []),
   ];
 }

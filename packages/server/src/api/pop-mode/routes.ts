@@ -98,6 +98,7 @@ export const POP_MODE_API = feature({ section: 'Consumer groups', scope: 'tenant
   route({
     on: 'PUT /api/v1/consumer-groups/:group/queues/:queue/mode',
     id: 'setGroupMode',
+    takesIfExists: true,
     role: 'admin',
     input: { isDestructive: true },
     summary: 'Sets a group’s consumption mode: ordered, or pop mode with one receipt per message.',
