@@ -1,14 +1,7 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import {
-  CancelledCounts,
-  Copies,
-  History,
-  JobTracker,
-  Reserve,
-  Submitter,
-} from '@queen-ts/engine/testing';
+import { Skips, Copies, History, JobTracker, Reserve, Submitter } from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -67,7 +60,18 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
   {
     name: 'cancelled-job-counted',
     what: 'a cancelled job behind the head counts as pending',
-    install: () => replaceMethod(CancelledCounts.prototype, 'countIn', () => () => 0),
+    install: () =>
+      replaceMethod(
+        Skips.prototype,
+        'count',
+        (count) =>
+          function (this: Skips, at, from, toExclusive) {
+            // The totals alone count up to the tail.
+            return toExclusive === undefined
+              ? this.countForeign(at, from)
+              : count.call(this, at, from, toExclusive);
+          },
+      ),
   },
   {
     name: 'job-ignores-dependencies',

@@ -43,7 +43,7 @@ export type ReplayedLetter = Readonly<Record<'number' | 'row' | 'offset', number
   readonly transactionId: string;
 };
 
-/** The serial of a job, 0 for none, or the place of an original whose copy only shares its cancellation. */
+/** The serial of a job, 0 for none, or the place of an original whose copy is only skipped with it. */
 export type JobOfCopy = number | Readonly<Record<'queue' | 'partition' | 'offset', number>>;
 
 /** The members of a claim that mark its jobs. */
@@ -69,7 +69,7 @@ export interface JobEvents {
   marksOf(at: GroupAt, spans: readonly BlockSpan[]): JobMarks;
   /** Runs `move`, which settles the batch. */
   settling<T>(batch: AckedBatch, move: () => T): T;
-  /** Whether the effects on many cursors (ADR 0058) can lease and complete this one. No cancellation or waiting parent may concern it. */
+  /** Whether the effects on many cursors (ADR 0058) can lease and complete this one. The caller rules out skipped offsets. */
   allowsBatch(at: GroupAt): boolean;
   /** Call it before such an effect completes a cursor's whole lease. `named` has the items, unless the ack is by lease. */
   completingLease(cursorRow: number, named?: NamedBatch): void;
@@ -85,6 +85,8 @@ export interface JobEvents {
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined;
   /** A `retry` ack of the message at `offset` holds back an ordered cursor until `untilUs`. */
   delayed(cursorRow: number, offset: number, untilUs: number): void;
+  /** The offset whose `retry` ack has set the cursor's current backoff, if one has. */
+  delayedOffset(at: GroupAt, cursorRow: number): number | undefined;
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
   /** The priority of the job that has failed with this dead letter of a queue and partition, if any has. */
@@ -93,21 +95,13 @@ export interface JobEvents {
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
   /** Whether an open job has the key of the caller's job `id`, or a child of that job is lost. */
   cannotRunAgain(id: string): boolean;
-  /** Whether a message must be kept from a group. */
-  isCancelled(at: GroupAt, offset: number): boolean;
-  /** The first offset of a range that is a cancelled job for the group, or else the end of what was searched. */
-  uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
-  /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */
-  passCancelled(at: GroupAt, offset: number): number;
-  /** The first offset of a range whose job waits for its children, or else the end of a search for `countMax` messages. */
-  unsuspendedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number;
-  /** If the message that a group would get next is such a job, holds it back until it goes on, and returns true. */
-  holdSuspended(at: GroupAt, offset: number): boolean;
-  /** As `unsuspendedEnd`, for the open jobs of the group that have ended a step. */
+  /** A group has stopped at a held offset. */
+  reached(at: GroupAt, offset: number): void;
+  /** The first offset of a range whose open job has ended a step, or else the end of a search for `countMax` of them. */
   unsteppedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number;
-  /** Whether only cancellations have created and moved a cursor. */
+  /** Whether only skipped offsets have created and moved a cursor. */
   isProvisional(at: GroupAt): boolean;
-  /** Deletes one of the cursors that a group has only because of cancelled jobs. Returns false if it has none. */
+  /** Deletes one of the cursors that a group has only because of skipped offsets. Returns false if it has none. */
   dropProvisionalCursor(group: GroupState): boolean;
   /** Cursors of a subscribed group are deleted. Those that its totals need come back after `delayUs`. */
   lostCursors(group: GroupState, delayUs?: number): void;

@@ -26,10 +26,9 @@ import { Partitions } from './partitions.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
 import { RememberedIds } from './remembered-ids.ts';
 import { Signals } from './signals.ts';
+import { Skips } from './skips/skips.ts';
 import { StateBudget } from './state-budget.ts';
 import { Tenants } from './tenancy/tenants.ts';
-import { CancelledCounts } from './totals/cancelled-counts.ts';
-import { ReservedCounts } from './totals/reserved-counts.ts';
 import { FailedMessages } from './totals/failed-messages.ts';
 import { Totals } from './totals/totals.ts';
 import type { Feeds } from './routing/feeds.ts';
@@ -136,8 +135,7 @@ export class State {
   /** Must be told before a partition or one of its cursors changes. Derived. */
   readonly totals: Totals = new Totals(this);
   readonly failedMessages: FailedMessages;
-  readonly cancelled: CancelledCounts;
-  readonly reserved: ReservedCounts;
+  readonly skips: Skips;
 
   /**
    * Increments whenever stored payloads are released. While it is unchanged, there is nothing new
@@ -222,8 +220,9 @@ export class State {
     this.cursors = new Cursors(tableSeed, this.partitions.packed);
     this.handouts = new Handouts(tableSeed);
     this.failedMessages = new FailedMessages(this.deadLetters, this.tableSeed);
-    this.cancelled = new CancelledCounts(this.feature(StateBudget));
-    this.reserved = new ReservedCounts(this.feature(StateBudget));
+    this.skips = new Skips(this.partitions, this.feature(StateBudget), (row, isReservation) =>
+      this.totals.beforeSkip(row, isReservation),
+    );
     this.features = features;
   }
 

@@ -24,7 +24,7 @@ import type { GroupTotals, QueueTotals } from '../inspect/totals/queries.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { completed, eachPartition } from '../state/view.ts';
 import type { EngineView } from '../state/view.ts';
-import { RawCount } from './raw-count.ts';
+import { RawCount, isCancelledFor } from './raw-count.ts';
 import type { Counted } from './raw-count.ts';
 
 const STUCK_LIMIT = 3;
@@ -136,10 +136,8 @@ function checkSkipped(
   if (cancelled.length > 0 && side.nextDeadlineUs <= nowUs) return;
   const cursorRow = cursors.find(row, group.number);
   const { handed, fresh } = raw.unsettled(group, row);
-  const isCancelled = (offset: number): boolean =>
-    cancelled.some(
-      (it) => it.first <= offset && offset <= it.last && (it.group ?? group.name) === group.name,
-    );
+  // Only a claim or an ack passes a job that was completed early.
+  const unacked = cancelled.filter((it) => it.runner);
   const isHeld = (offset: number): boolean =>
     (cursorRow === 0 &&
       side.get(sideKey(group.queue.tenant, SIDE.CURSORS, group.number)) !== undefined) ||
@@ -153,8 +151,8 @@ function checkSkipped(
     if (offset < fresh && !handed.has(offset)) continue;
     const owner = copies.get(offset) ?? group.number;
     if (owner !== group.number) held += Number(live + held === 0 && cursorRow === 0);
-    else if (!isCancelled(offset)) live += 1;
-    else if (isHeld(offset)) held += 1;
+    else if (!isCancelledFor(cancelled, group, offset)) live += 1;
+    else if (isHeld(offset) || isCancelledFor(unacked, group, offset)) held += 1;
   }
   assert(
     pending >= live && pending <= live + held,

@@ -1,9 +1,18 @@
 // Counts the messages of a partition one by one, from its rows. It must use none of the functions and indexes with
 // which the engine counts, or a fault in those would be on both sides of the comparison.
 
-import { JOB_STATES, QUEUE_MODE_GROUP, SUBSCRIPTION_START } from '@queen-ts/protocol';
-import { decodeTombstone, lastNumber, SIDE, sideKey } from '../features/jobs/records/keys.ts';
+import { decodeUtf8 } from '@queen-ts/base';
+import { QUEUE_MODE_GROUP, SUBSCRIPTION_START } from '@queen-ts/protocol';
+import {
+  decodeTombstone,
+  lastNumber,
+  placeIn,
+  SIDE,
+  sideKey,
+  splitSideKey,
+} from '../features/jobs/records/keys.ts';
 import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';
+import type { JobPlace } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { Reservations } from '../messaging/dead-letters/reservations.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
@@ -23,6 +32,22 @@ interface Cancelled {
   readonly first: number;
   readonly last: number;
   readonly group: string | undefined;
+  /** Of a job that was completed before its ack: the number of the only group that skips it. */
+  readonly runner?: number | undefined;
+}
+
+/** Whether one of these keeps an offset from a group. */
+export function isCancelledFor(
+  all: readonly Cancelled[],
+  { name, number }: GroupState,
+  offset: number,
+): boolean {
+  return all.some(
+    (it) =>
+      it.first <= offset &&
+      offset <= it.last &&
+      (it.runner ? it.runner === number : (it.group ?? name) === name),
+  );
 }
 
 /** The rows of one state, which must not change meanwhile. */
@@ -36,14 +61,24 @@ export class RawCount {
     this.#state = state;
     this.#nowUs = nowUs;
     for (const { key, value } of state.feature(Jobs).table.rows()) {
-      const jobState = JOB_STATES[value[0]!];
-      if (jobState !== 'cancelled' && jobState !== 'erased') continue;
-      const { flags, group, places } = decodeJob(lastNumber(key), value);
-      for (const { partition, offset } of flags & JOB_FLAG.UNACKED ? [] : places) {
-        const others = this.#cancelled.get(partition) ?? [];
-        this.#cancelled.set(partition, [...others, { first: offset, last: offset, group }]);
-      }
+      const { state: jobState, flags, group, places, runner } = decodeJob(lastNumber(key), value);
+      const isUnacked = (flags & JOB_FLAG.UNACKED) !== 0;
+      if (jobState === 'cancelled' || jobState === 'erased' || isUnacked)
+        for (const place of places)
+          this.#note(place, { group, runner: isUnacked ? runner : undefined });
     }
+    const { side } = state.feature(Jobs);
+    for (const { key, value } of side.rows()) {
+      const [tenant, kind] = splitSideKey(key);
+      if (kind !== SIDE.CANCELLATION) continue;
+      const group = decodeUtf8(value, 0, value.length) || undefined;
+      for (const it of side.rows({ prefix: sideKey(tenant, SIDE.FORMER, lastNumber(key)) }))
+        this.#note(placeIn(it.key), { group });
+    }
+  }
+
+  #note({ partition, offset }: JobPlace, who: Pick<Cancelled, 'group' | 'runner'>): void {
+    this.#cancelled.getOrInsert(partition, []).push({ first: offset, last: offset, ...who });
   }
 
   /** Those with a record, and those with a tombstone. */
@@ -150,7 +185,7 @@ export class RawCount {
     return { number: partitions.number.get(row), pending, processing: 0, from };
   }
 
-  /** The cancelled jobs in the runs that start in a range behind the head, and the other copies for other groups. */
+  /** The cancelled jobs in a range behind the head, and the copies for other groups. */
   #skipped(
     group: GroupState,
     row: number,
@@ -158,18 +193,12 @@ export class RawCount {
     [from, toExclusive]: readonly [number, number],
   ): number {
     if (from >= toExclusive) return 0;
-    const isInside = (offset: number): boolean => offset >= from && offset < toExclusive;
-    const runs = this.cancelledIn(group.queue, row).filter(
-      (it) => it.first > head && isInside(it.first) && (it.group ?? group.name) === group.name,
-    );
-    const cancelled = runs.reduce((sum, it) => sum + it.last - it.first + 1, 0);
-    const copies = [...this.copiesIn(row)].filter(
-      ([offset, owner]) =>
-        isInside(offset) &&
-        owner !== group.number &&
-        !runs.some((it) => it.first <= offset && offset <= it.last),
-    );
-    const behindHead = Math.min(cancelled, toExclusive - Math.max(from, head + 1));
-    return Math.min(toExclusive - from, behindHead + copies.length);
+    const [cancelled, copies] = [this.cancelledIn(group.queue, row), this.copiesIn(row)];
+    let count = 0;
+    for (let it = from; cancelled.length + copies.size > 0 && it < toExclusive; it += 1) {
+      const isForeign = (copies.get(it) ?? group.number) !== group.number;
+      count += Number(isForeign || (it > head && isCancelledFor(cancelled, group, it)));
+    }
+    return count;
   }
 }

@@ -28,13 +28,12 @@ import type {
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
-import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
-import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
+import { hasCancelledIn } from './cancellation/skipped-places.ts';
 import { isKeyTaken } from './catch-up.ts';
 import { hasLostChild } from './dependencies/lost-children.ts';
 import { marksOf, startJobs } from './deliveries.ts';
 import { BatchLimits } from './pipelines/batch-limits.ts';
-import { holdSuspended, unsuspendedEnd, wakeFailingParent } from './pipelines/suspension.ts';
+import { wakeFailingParent } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
   clearProvisional,
@@ -55,7 +54,7 @@ import {
 } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { wasSecretJob } from './redelivered.ts';
-import { noteRetryDelay } from './cancellation/retry-delays.ts';
+import { delayedOffsetOf, noteRetryDelay } from './cancellation/retry-delays.ts';
 import { fitError, fitProgress } from './records/room.ts';
 import { hasCipher, isSecretJob } from './records/secrets.ts';
 import { Jobs } from './records/state.ts';
@@ -113,9 +112,8 @@ export class JobTracker implements JobEvents {
       return undefined;
     const at = { group, row: this.#state.partitions.numbers.get(effect.partition) };
     const updateRecords = this.#observeGroup(at, effect);
-    const isUnblocking = hasCancelledIn(this.#state, at.row) || isProvisional(this.#state, at);
-    if (!isUnblocking && !this.#jobs.places.suspendedFrom(placeAt(this.#state, at.row, 0)))
-      return updateRecords;
+    const isUnblocking = this.#hasCancelled(at.row) || isProvisional(this.#state, at);
+    if (!isUnblocking && !this.#state.skips.hasHeld(at.row)) return updateRecords;
     return () => {
       updateRecords?.();
       wakeFailingParent(this.#context, at);
@@ -211,6 +209,11 @@ export class JobTracker implements JobEvents {
     return job !== undefined && concernsGroup(job, group) ? job : undefined;
   }
 
+  #hasCancelled(row: number): boolean {
+    const state = this.#state;
+    return state.skips.has(row) && hasCancelledIn(state, placeAt(state, row, 0));
+  }
+
   #ownerOf(cursorRow: number): GroupAt {
     const { cursors, groups } = this.#state;
     return {
@@ -274,18 +277,18 @@ export class JobTracker implements JobEvents {
       this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
       if (next < heldTo) unblockGroup(this.#context, at, next);
     }
-    if (hasCancelledIn(this.#state, at.row)) unblockNextLater(this.#context, at);
+    if (this.#hasCancelled(at.row)) unblockNextLater(this.#context, at);
     wakeFailingParent(this.#context, at);
     return result;
   }
 
   allowsBatch(at: GroupAt): boolean {
     const state = this.#state;
-    if (isProvisional(state, at) || state.feature(BatchLimits).has(at)) return false;
-    if (this.#jobs.places.suspendedFrom(placeAt(state, at.row, 0))) return false;
-    if (!this.#jobs.hasCancelled) return true;
-    const isWithholding = this.#jobs.places.withheldFrom(placeAt(state, at.row, 0)) !== Infinity;
-    return !isWithholding && !hasCancelledIn(state, at.row) && this.#jobs.cancellations === 0;
+    return (
+      !isProvisional(state, at) &&
+      !state.feature(BatchLimits).has(at) &&
+      !state.skips.hasHeld(at.row)
+    );
   }
 
   completingLease(cursorRow: number, named?: NamedBatch): void {
@@ -390,6 +393,10 @@ export class JobTracker implements JobEvents {
     noteRetryDelay(this.#context, this.#ownerOf(cursorRow), offset, untilUs);
   }
 
+  delayedOffset(at: GroupAt, cursorRow: number): number | undefined {
+    return delayedOffsetOf(this.#state, at, cursorRow);
+  }
+
   gaveUp({ partition, group, offset }: GroupMessage, error: string, letter: number): void {
     const { groups, partitions } = this.#state;
     const at = { group: groups.get(group)!, row: partitions.numbers.get(partition) };
@@ -454,28 +461,21 @@ export class JobTracker implements JobEvents {
     return job !== undefined && (hasLostChild(context.state, job) || isKeyTaken(context, job));
   }
 
-  isCancelled(at: GroupAt, offset: number): boolean {
-    return isCancelledAt(this.#state, at, offset);
-  }
-
-  uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number {
-    return uncancelledEnd(this.#state, at, from, toExclusive);
-  }
-
-  passCancelled(at: GroupAt, offset: number): number {
-    return passCancelled(this.#context, at, offset);
-  }
-
-  unsuspendedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number {
-    return unsuspendedEnd(this.#state, at, [from, toExclusive], countMax);
-  }
-
-  holdSuspended(at: GroupAt, offset: number): boolean {
-    return holdSuspended(this.#context, at, offset);
+  /** A job can become a dead letter only when its group has reached it, so it is due again now. */
+  reached({ row }: GroupAt, offset: number): void {
+    const job = this.#jobs.at(placeAt(this.#state, row, offset))!;
+    if (hasFlag(job, JOB_FLAG.CHILD_FAILED)) storeJob(this.#context, job, job);
   }
 
   unsteppedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number {
-    return unsuspendedEnd(this.#state, at, [from, toExclusive], countMax, 'steppedFrom');
+    let offset = from;
+    for (let left = countMax; left > 0; left -= 1) {
+      const found = this.#jobs.places.steppedFrom(placeAt(this.#state, at.row, offset));
+      if (found === undefined || found.offset >= toExclusive) return toExclusive;
+      if (this.#jobAt(at, found.offset) !== undefined) return found.offset;
+      offset = found.offset + 1;
+    }
+    return offset;
   }
 
   isProvisional(at: GroupAt): boolean {
@@ -497,10 +497,10 @@ export class JobTracker implements JobEvents {
       from: placeAt(state, row, from),
       toExclusive: state.partitions.logStart.get(row),
     });
-    if (this.#jobs.places.suspendedFrom(placeAt(state, row, 0)))
+    if (state.skips.hasHeld(row))
       for (const group of state.queueOf(row)!.groups)
         wakeFailingParent(this.#context, { group, row });
-    if (!hasCancelledIn(state, row)) return;
+    if (!this.#hasCancelled(row)) return;
     for (const group of state.queueOf(row)!.groups) unblockNextLater(this.#context, { group, row });
   }
 

@@ -11,7 +11,7 @@ import { failuresAt } from '../../messaging/ack/failures.ts';
 import { openError } from '../../messaging/ack/error-text.ts';
 import { fileDeadLetter } from '../../messaging/dead-letters/file.ts';
 import { deadLetterId } from '../../messaging/dead-letters/id.ts';
-import { passReserved } from '../../messaging/dead-letters/pass-reserved.ts';
+import { passNextSkipped } from '../../messaging/groups/skipping.ts';
 import { noteSkip } from '../../messaging/delivery-notes/plan.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { endFailurePause } from '../../messaging/flow-control/failure-pauses.ts';
@@ -37,8 +37,7 @@ const NOTHING: Repaired = { isRevoked: false, deadLetter: undefined };
 const HEAD_UNKNOWN: Refused = {
   kind: 'refused',
   code: 'bad_request',
-  message:
-    'cancelled jobs or replays for other groups hide the head: try again, or let the group pop it and repair it during that lease',
+  message: 'the group is about to pass the message at its head: try again',
 };
 
 /** Plans a repair. One that is not `done` changes nothing. */
@@ -59,7 +58,7 @@ export function planRepair(context: PlanContext, command: Command): Outcome | Re
   const target = { queue, group, row, seed: undefined };
   const repair = group.isPopMode ? repairShared : repairOrdered;
   const repaired = repair(context, command, target, offset);
-  if (command.action !== 'retry') passReserved(context, target);
+  if (command.action !== 'retry') passNextSkipped(context, target);
   if (command.action === 'skip')
     noteSkip(context, { group: group.number, partition: state.partitions.number.get(row) }, offset);
   endFailurePause(context, group, row);
@@ -112,8 +111,8 @@ function repairShared(
 ): Repaired {
   const { state } = context;
   const cursorRow = ensureCursor(context, target);
-  // The head may be a fresh message behind reserved ones, and settling must not leave a gap.
-  passReserved(context, target);
+  // The head may be a fresh message behind skipped ones, and settling must not leave a gap.
+  passNextSkipped(context, target);
   const row = state.handouts.find(cursorRow, offset);
   const handout = row === 0 ? undefined : readHandout(state, row);
   const isRevoked = row !== 0 && isLeased(state, row);

@@ -7,7 +7,7 @@ import { searchBatch } from '../../messaging/ack/ack-search.ts';
 import { settle } from '../../messaging/ack/settle.ts';
 import { deadLetterCostMax } from '../../messaging/dead-letters/file.ts';
 import { readCursor, released, withRetries } from '../../messaging/groups/cursor-row.ts';
-import { leasedOffsets } from '../../messaging/pop/job-claims.ts';
+import { leasedOffsets } from '../../messaging/pop/gaps.ts';
 import { isConflated } from '../../messaging/pop/leases.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -76,10 +76,10 @@ export function prepareBatchAck(
     // Completing a message completes those before it. A failure is reported for each delivered one.
     const length = isCompleted || isSingle ? Math.min(count, 1) : count;
     const all = Array.from({ length }, (_, i) => end - length + i);
-    // All marks share one status, which must not become that of a cancelled job.
-    const uncancelled =
-      queue.jobCount > 0 ? all.filter((it) => !context.jobs.isCancelled(at, it)) : all;
-    const offsets = uncancelled.length > 0 ? uncancelled : all;
+    // All marks share one status, which must not become that of a skipped message.
+    const { skips } = context.state;
+    const kept = skips.has(at.row) ? all.filter((it) => !skips.isSkipped(at, it)) : all;
+    const offsets = kept.length > 0 ? kept : all;
     const marks = { offsets, items: offsets.map(() => 0), statuses: item.statuses };
     const settling = { queue, cursorRow, marks, command: item };
     const { isReleased, deadLettered } = settle(context, settling);
@@ -135,7 +135,7 @@ function admittedEnd(
   if (named >= 0) {
     if (count === undefined || open.at.group.queue.jobCount === 0)
       return Math.min(named + 1, counted);
-    // The runner has not counted the cancelled jobs that its pop left out.
+    // The runner has not counted the skipped offsets that its pop left out.
     const last = leasedOffsets(context, open.at, from, open.toExclusive)[count - 1];
     return Math.min(named, last ?? named) + 1;
   }

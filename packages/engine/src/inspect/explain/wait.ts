@@ -9,11 +9,7 @@ import { keyUseAt } from '../../messaging/pools/queries.ts';
 import type { PartitionOfGroup } from '../../messaging/pools/queries.ts';
 import type { Cap } from '../../messaging/pop-mode/handout-room.ts';
 import { holdingCap } from '../../messaging/pop-mode/queries.ts';
-import {
-  countHandouts,
-  countUncancelled,
-  countUnsettled,
-} from '../../messaging/pop-mode/unsettled.ts';
+import { countHandouts, countKept, countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import type { HandoutCounts } from '../../messaging/pop-mode/unsettled.ts';
 import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import { inFlightOf } from '../../state/flow-controls.ts';
@@ -112,12 +108,7 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const fresh = handouts ? Math.max(from, state.handouts.fresh(cursorRow, from)) : from;
   const visible = visibleFrom(view, queue, row, fresh);
   const hold = handouts ? undefined : cursorHold(view, cursorRow);
-  const freshReady = countUncancelled(
-    view,
-    { row, cursorRow, group },
-    fresh,
-    fresh + visible.count,
-  );
+  const freshReady = countKept(view, { row, cursorRow, group }, fresh, fresh + visible.count);
   const ready = hold ? 0 : Math.min(pending, freshReady + (handouts?.ready ?? 0));
   const pause = pauseAt(state, { queue, group, row }, view.nowUs);
   let wait: Wait | undefined;

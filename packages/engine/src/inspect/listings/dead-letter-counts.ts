@@ -94,8 +94,8 @@ function countSettled(view: EngineView, owner: QueueState, row: number): number 
         handedOut.add(offset);
   }
   count -= handedOut.size;
-  if (!deciding[0]!.hasCancelled) return count;
-  // A group that is further behind will not get its cancelled jobs.
+  if (!deciding[0]!.hasSkipped) return count;
+  // A group that is further behind may skip some of the others.
   let offset = failedMessages.next(row, Math.max(from, passed));
   for (; offset < end; offset = failedMessages.next(row, offset + 1)) {
     view.charge(2);

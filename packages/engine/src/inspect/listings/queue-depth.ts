@@ -1,11 +1,7 @@
 // How much of a queue waits for a group, and how much of it could be claimed now (wire contract §7).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import {
-  countHandouts,
-  countUncancelled,
-  countUnsettled,
-} from '../../messaging/pop-mode/unsettled.ts';
+import { countHandouts, countKept, countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
@@ -142,7 +138,7 @@ function depthFor(
     const fresh = Math.max(from, state.handouts.fresh(cursorRow, next));
     const visible = visibleEnd(view, queue, row, fresh);
     const ready =
-      countHandouts(view, cursorRow, group).ready + countUncancelled(view, place, fresh, visible);
+      countHandouts(view, cursorRow, group).ready + countKept(view, place, fresh, visible);
     return { pending, processing, ready };
   }
   const isLeased = cursorRow !== 0 && state.cursors.isLeased(cursorRow, view.nowUs);
@@ -153,7 +149,7 @@ function depthFor(
   return {
     pending,
     processing,
-    ready: Math.min(pending, countUncancelled(view, place, from, visible)),
+    ready: Math.min(pending, countKept(view, place, from, visible)),
   };
 }
 

@@ -1,12 +1,10 @@
 // What the readers of a partition have settled, in the offsets of that partition.
 
-import { isCancelledAt } from '../../features/jobs/cancellation/cancelled.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
-import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { findOriginals } from '../routing/find-originals.ts';
@@ -31,8 +29,8 @@ export interface GroupProgress {
   readonly taken: Pick<ReadonlyMap<number, number | undefined>, 'has' | 'get'> & {
     keys(): Iterable<number>;
   };
-  /** Whether some of its messages may be cancelled jobs. */
-  readonly hasCancelled: boolean;
+  /** Whether some of its messages may be skipped. */
+  readonly hasSkipped: boolean;
   /** For a filtered group: the originals of the copies that repairs have skipped. */
   readonly skipped?: ReadonlySet<number | undefined>;
 }
@@ -107,16 +105,16 @@ export function routedEnd(state: State, queue: QueueState, row: number): number 
   return Math.min(state.partitions.tail.get(row), ...ends);
 }
 
-/** Whether a group has settled a message, or will not get it because it is a cancelled job. */
+/** Whether a group has settled a message, or skips it. */
 export function isSettled(
   state: State,
   row: number,
-  { group, next, fresh, taken, hasCancelled }: GroupProgress,
+  { group, next, fresh, taken, hasSkipped }: GroupProgress,
   offset: number,
 ): boolean {
   if (offset < next || (offset < fresh && !taken.has(offset))) return true;
   return (
-    hasCancelled && offset > next && offset >= fresh && isCancelledAt(state, { group, row }, offset)
+    hasSkipped && offset > next && offset >= fresh && state.skips.isSkipped({ group, row }, offset)
   );
 }
 
@@ -127,7 +125,7 @@ function startingAt(group: GroupState, next: number): GroupProgress {
     fresh: next,
     leaseExpiresUs: undefined,
     taken: NONE_TAKEN,
-    hasCancelled: false,
+    hasSkipped: false,
   };
 }
 
@@ -146,7 +144,7 @@ function progressOf(
     leaseExpiresUs: isLeased ? cursors.deliveries.leaseExpiresUs.get(cursor) : undefined,
     fresh: handouts.fresh(cursor, next),
     taken: handouts.open(cursor) === 0 ? NONE_TAKEN : takenOf(view, group, row),
-    hasCancelled: hasCancelledIn(view.state, row),
+    hasSkipped: view.state.skips.has(row),
   };
 }
 

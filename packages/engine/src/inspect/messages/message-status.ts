@@ -102,7 +102,7 @@ export function candidatesOf(partition: PartitionStatus, wanted: MessageStatus):
   const endOf = (own: (group: GroupProgress) => number): number =>
     deciding.reduce((end, it) => Math.min(end, own(it)), partition.unreadFrom);
   if (wanted === 'completed') {
-    const toExclusive = endOf((it) => (it.hasCancelled ? Infinity : Math.max(it.next, it.fresh)));
+    const toExclusive = endOf((it) => (it.hasSkipped ? Infinity : Math.max(it.next, it.fresh)));
     return { from: 0, toExclusive, scattered: [] };
   }
   // An ordered group's lease makes every open message `processing`. Without one, only hand-outs are.

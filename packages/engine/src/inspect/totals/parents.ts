@@ -1,7 +1,6 @@
 // The lag of a group without the jobs that wait for their children (ADR 0110). No worker can shorten that wait.
 
 import { SUSPENDED_US } from '@queen-ts/protocol';
-import { Jobs } from '../../features/jobs/records/state.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { BucketTable } from '../../state/totals/bucket-table.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -11,7 +10,7 @@ import { BUCKET_UNITS, cursorLag, timeByOrdinal } from './lag.ts';
 /** Whether a job of a group may be waiting for its children. */
 export function mayHaveParents({ state }: EngineView, group: GroupState): boolean {
   if (group.isPopMode) return group.suspendedHandouts > 0;
-  return group.queue.jobCount > 0 && state.feature(Jobs).places.suspendedCount > 0;
+  return group.queue.jobCount > 0 && state.skips.hasAnyHeld;
 }
 
 /**

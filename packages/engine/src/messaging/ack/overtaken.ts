@@ -78,7 +78,7 @@ export function settleOvertaken(
   const at = { group: cursor.group, row: cursor.partitionRow };
   const decided: number[] = [];
   for (const [offset, named] of [...itemsAt].sort(([a], [b]) => a - b)) {
-    if (offset < 0 || context.jobs.isCancelled(at, offset)) continue;
+    if (offset < 0 || context.state.skips.isSkipped(at, offset)) continue;
     const signal = named.find((item) => command.statuses[item] !== ACK_STATUS.COMPLETED);
     const isRefused = signal !== undefined && !context.letters.hasRoom;
     for (const item of named) {

@@ -9,13 +9,13 @@ import { mayConcernJobs } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { deadLetterCostMax, fileDeadLetter } from '../dead-letters/file.ts';
-import { passReserved } from '../dead-letters/pass-reserved.ts';
 import { noteError } from '../delivery-notes/plan.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
 import { countUnstarted, refund } from '../flow-control/refund.ts';
 import { movedTo, NO_ATTEMPT, readCursor, released, withRetries } from '../groups/cursor-row.ts';
-import { isGap } from '../pop/job-claims.ts';
-import { CANCELLED, isCancelledStatus, withCancelledStatuses } from './cancelled-signals.ts';
+import { passNextSkipped } from '../groups/skipping.ts';
+import { countLeased } from '../pop/gaps.ts';
+import { SKIPPED, isSkippedStatus, withSkippedStatuses } from './skipped-signals.ts';
 import { Failures, failuresAt } from './failures.ts';
 
 /** The error text of a dead letter whose ack had none. */
@@ -29,7 +29,7 @@ export interface Marks {
   readonly offsets: readonly number[];
   /** The position of each in the command. */
   readonly items: readonly number[];
-  /** The command's statuses, or those of `cancelled-signals.ts`. */
+  /** The command's statuses, or those of `skipped-signals.ts`. */
   readonly statuses: Uint8Array;
 }
 
@@ -62,22 +62,17 @@ export function settle(context: PlanContext, settling: Settling): SettleResult {
   const result = move(context, settling);
   if (result.isReleased) {
     const { cursors, groups } = context.state;
-    const { queue, cursorRow } = settling;
+    const { cursorRow } = settling;
     const group = groups.get(cursors.index.groupOf(cursorRow))!;
     refund(context, cursorRow, unstarted);
-    passReserved(context, {
-      queue,
-      group,
-      row: cursors.index.partitionOf(cursorRow),
-      seed: undefined,
-    });
+    passNextSkipped(context, { group, row: cursors.index.partitionOf(cursorRow) });
   }
   return result;
 }
 
 function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
   const errors = context.jobs.publicErrors(settling);
-  const statuses = withCancelledStatuses(context, settling.cursorRow, settling.marks);
+  const statuses = withSkippedStatuses(context, settling.cursorRow, settling.marks);
   const marks =
     statuses === settling.marks.statuses ? settling.marks : { ...settling.marks, statuses };
   const shown =
@@ -99,9 +94,9 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
   const logStart = logStartOf(context, settling);
   const isRetried =
     status === ACK_STATUS.RETRY ||
-    status === CANCELLED.LAST ||
-    (status === CANCELLED.RETRIED &&
-      !isGap(context, settling.cursorRow, Math.max(moved.next, logStart), head)) ||
+    status === SKIPPED.LAST ||
+    (status === SKIPPED.RETRIED &&
+      countLeased(context, settling.cursorRow, Math.max(moved.next, logStart), head) > 0) ||
     (status === ACK_STATUS.FAILED && !failures.givesUp(head));
   if (isRetried && head >= logStart) {
     redeliver(context, settling, { cursor: released(moved), offset: head, failures });
@@ -160,15 +155,16 @@ function passHead(
   let isStopped = false;
   let offset = at.head;
   for (const [marked, { status, item }] of strongestFrom(marks, at.head)) {
-    // A message that no item names is skipped only if a later one was completed, or if it is a cancelled job.
-    if (offset >= completedTo && !isGap(context, settling.cursorRow, offset, marked)) break;
+    // A message that no item names is passed only if a later one was completed, or if it is skipped.
+    if (offset >= completedTo && countLeased(context, settling.cursorRow, offset, marked) > 0)
+      break;
     offset = marked;
-    if (status === CANCELLED.RETRIED) completedTo = 0;
-    if (offset < logStart || status === CANCELLED.RETRIED || status === CANCELLED.GIVEN_UP) {
+    if (status === SKIPPED.RETRIED) completedTo = 0;
+    if (offset < logStart || status === SKIPPED.RETRIED || status === SKIPPED.GIVEN_UP) {
       offset += 1;
       continue;
     }
-    isRedelivered = status === ACK_STATUS.RETRY || status === CANCELLED.LAST;
+    isRedelivered = status === ACK_STATUS.RETRY || status === SKIPPED.LAST;
     if (isRedelivered) break;
     const isFailed = status === ACK_STATUS.FAILED;
     const isLetter = becomesDeadLetter(settling.queue, status);
@@ -206,7 +202,7 @@ function redeliver(
     failures.isLast(offset) &&
     pauseAfterFailure(context, { ...cursor, offset }, 'failed');
   const delayMs =
-    isPaused || isCancelledStatus(status) ? 0 : (settling.command.delaysMs?.[item] ?? -1);
+    isPaused || isSkippedStatus(status) ? 0 : (settling.command.delaysMs?.[item] ?? -1);
   if (delayMs >= 0) {
     const backoffUntilUs = delayMs === 0 ? 0 : state.nowUs + delayMs * US_PER_MS;
     cursor = withRetries(cursor, { backoffUntilUs });
@@ -339,13 +335,13 @@ function sortedFrom(marks: Marks, from: number): readonly (readonly [number, Mar
 function rank(status: number): number {
   switch (status) {
     case ACK_STATUS.DLQ:
-    case CANCELLED.GIVEN_UP:
+    case SKIPPED.GIVEN_UP:
       return 3;
     case ACK_STATUS.FAILED:
       return 2;
     case ACK_STATUS.RETRY:
-    case CANCELLED.RETRIED:
-    case CANCELLED.LAST:
+    case SKIPPED.RETRIED:
+    case SKIPPED.LAST:
       return 1;
     default:
       return 0;

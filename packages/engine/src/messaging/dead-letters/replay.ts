@@ -24,11 +24,11 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import type { Envelope } from '../envelope/envelope.ts';
+import { passNextSkipped } from '../groups/skipping.ts';
 import { pushOfEnvelopes } from '../envelope/push.ts';
 import { planPush } from '../push/push.ts';
 import { encryptionRequired } from '../push/sealing.ts';
 import { deadLetterRow } from './id.ts';
-import { reserveNewest } from './pass-reserved.ts';
 import { readDeadLetter } from './record.ts';
 import { RUN_BYTES, Reservations } from './reservations.ts';
 
@@ -185,4 +185,17 @@ function gone({ id }: ReplayDeadLetterCommand): ReplayDeadLetterOutcome {
     originalTransactionId: '',
     push: undefined,
   };
+}
+
+/** Reserves the newest message of a partition for one group, and moves idle groups past it. */
+function reserveNewest(context: PlanContext, row: number, owner: number): void {
+  const { state } = context;
+  const { cursors, partitions } = state;
+  const partition = partitions.number.get(row);
+  context.emit({ kind: 'reserved', partition, offset: partitions.tail.get(row) - 1, group: owner });
+  for (const group of state.queueOf(row)!.groups) {
+    const cursorRow = cursors.find(row, group.number);
+    const isIdle = cursorRow === 0 ? group.isRegistered : !cursors.hasLease(cursorRow);
+    if (isIdle) passNextSkipped(context, { group, row });
+  }
 }

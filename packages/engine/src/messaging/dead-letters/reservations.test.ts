@@ -274,11 +274,6 @@ test('a conflating group gets its newest message behind any number of copies for
   for (let i = 0; i < 150; i += 1) failBoth();
   expect(driver.engine.state.feature(Reservations).table.count).toBeGreaterThan(300);
   expect(drain(driver, 'newest', { conflation: true })).toEqual(['new']);
-  expect(repair('repaired')).toMatchObject({
-    kind: 'refused',
-    message: expect.stringContaining('pop it'),
-  });
-  driver.pop({ queue, group: 'repaired' });
   repair('repaired');
   expect(driver.deadLetters()).toMatchObject([{ group: 'repaired', data: 'new' }]);
 });

@@ -1,13 +1,13 @@
 // Messages that only one group gets: the copies of a redrive to the failed group (ADR 0035). They lie in
-// the partition like any other message; this table tells the other groups which offsets to pass.
+// the partition like any other message; the other groups skip them.
 //
 //   key    partition serial, u48 end of the run (exclusive)     see `key-numbers.ts`
 //   value  u48 first offset of the run, group serial
 
+import { RUN_ROW_BYTES } from '../../state/skips/runs.ts';
+import type { Span } from '../../state/skips/skips.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
-import { CHANGE } from '../../state/totals/partition-tally.ts';
-import { COUNTED_RUN_BYTES } from '../../state/totals/reserved-counts.ts';
 import {
   putSerial,
   putUint,
@@ -21,22 +21,12 @@ import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 
 const OFFSET_SIZE = 6;
 
-/** The most bytes that one run counts for in the memory budget. */
+/** About what one run takes of the memory budget, with its part of the sums. */
 export const RUN_BYTES =
-  ROW_OVERHEAD_BYTES + 2 * (SERIAL_SIZE_MAX + OFFSET_SIZE) + COUNTED_RUN_BYTES;
-
-/** Most runs that one look-up reads. */
-const RUNS_READ_MAX = 256;
-
-/** Consecutive offsets. */
-export interface OffsetRange {
-  readonly from: number;
-  readonly toExclusive: number;
-}
+  ROW_OVERHEAD_BYTES + 2 * (SERIAL_SIZE_MAX + OFFSET_SIZE) + 2 * RUN_ROW_BYTES;
 
 /** Consecutive messages that are reserved for one group. */
-export interface ReservedRun extends OffsetRange {
-  readonly partition: number;
+export interface ReservedRun extends Span {
   readonly group: number;
 }
 
@@ -56,17 +46,19 @@ export class Reservations {
     const run = last && runOf(last);
     const isJoined = run?.group === group;
     const from = isJoined ? run.from : offset;
-    this.#beforeChange(partition);
-    if (isJoined) this.#delete(run);
+    if (isJoined) this.table.delete(keyOf(partition, offset));
     const value = new Uint8Array(OFFSET_SIZE + serialSize(group));
     putSerial(value, putUint(value, 0, OFFSET_SIZE, from), group);
     this.table.set(keyOf(partition, offset + 1), value);
-    this.#state.reserved.add({ partition, group, from, toExclusive: offset + 1 });
+    this.#state.skips.reserve({ partition, from: offset, toExclusive: offset + 1 }, group);
   }
 
   /** Loads a page of a checkpoint. */
   load(rows: Uint8Array): void {
-    this.table.load(rows, (row) => this.#state.reserved.add(runOf(row)));
+    this.table.load(rows, (row) => {
+      const run = runOf(row);
+      this.#state.skips.reserve(run, run.group);
+    });
   }
 
   /** Forgets the runs of a partition that lie wholly below `offset`. */
@@ -74,19 +66,9 @@ export class Reservations {
     while (this.table.count > 0) {
       const [run] = this.runsFrom(partition, 0);
       if (run === undefined || run.toExclusive > offset) return;
-      this.#beforeChange(partition);
-      this.#delete(run);
+      this.table.delete(keyOf(partition, run.toExclusive));
+      this.#state.skips.reserve(run, undefined);
     }
-  }
-
-  #delete(run: ReservedRun): void {
-    this.table.delete(keyOf(run.partition, run.toExclusive));
-    this.#state.reserved.delete(run);
-  }
-
-  #beforeChange(partition: number): void {
-    const row = this.#state.partitions.numbers.get(partition);
-    if (row !== 0) this.#state.totals.beforeChange(row, CHANGE.TRIM);
   }
 
   /** The runs of a partition that end after `offset`, in order. The table must not change meanwhile. */
@@ -99,34 +81,6 @@ export class Reservations {
   /** Every run. */
   *runs(): Generator<ReservedRun, void> {
     for (const row of this.table.rows()) yield runOf(row);
-  }
-
-  /**
-   * The first range at or after `offset` that a group may receive. The range is truncated, possibly
-   * to nothing, after {@link RUNS_READ_MAX} runs.
-   */
-  openRange(partition: number, offset: number, group: number): OffsetRange {
-    let from = offset;
-    let runsLeft = RUNS_READ_MAX;
-    for (const run of this.runsFrom(partition, offset)) {
-      const isForeign = run.group !== group;
-      if (isForeign && run.from > from) return { from, toExclusive: run.from };
-      if (isForeign) from = run.toExclusive;
-      runsLeft -= 1;
-      if (runsLeft === 0) return { from, toExclusive: run.toExclusive };
-    }
-    return { from, toExclusive: Infinity };
-  }
-
-  /** Whether a message is reserved for any group. */
-  has(partition: number, offset: number): boolean {
-    return this.table.count > 0 && this.foreignRunAt(partition, offset, 0) !== undefined;
-  }
-
-  /** The run that keeps a message from a group. */
-  foreignRunAt(partition: number, offset: number, group: number): ReservedRun | undefined {
-    const [run] = this.runsFrom(partition, offset);
-    return run !== undefined && run.from <= offset && run.group !== group ? run : undefined;
   }
 }
 

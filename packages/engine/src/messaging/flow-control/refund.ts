@@ -2,11 +2,11 @@
 
 import type { PlanContext } from '../../state/plan-context.ts';
 import { wakeGroup } from '../../state/readiness.ts';
-import { countCancelled } from '../pop/job-claims.ts';
+import { countLeased } from '../pop/gaps.ts';
 import { memberOf, refundToPool } from '../pools/members.ts';
 import { isConflated } from '../pop/leases.ts';
 
-/** The messages of a cursor's lease behind all of `named`, without cancelled jobs. It is 0 in a group without flow control or a pool. */
+/** The messages of a cursor's lease behind all of `named`, without skipped ones. It is 0 in a group without flow control or a pool. */
 export function countUnstarted(
   context: PlanContext,
   cursorRow: number,
@@ -27,7 +27,7 @@ export function countUnstarted(
     ? end - 1
     : Math.max(cursors.next.get(cursorRow), leaseFrom.get(cursorRow));
   for (const offset of named) from = Math.max(from, offset + 1);
-  return from < end ? end - from - countCancelled(context, cursorRow, from, end) : 0;
+  return countLeased(context, cursorRow, from, end);
 }
 
 /** Puts `count` tokens back into the buckets of a cursor's group and partition. */

@@ -5,8 +5,6 @@ import { EFFECT } from '@queen-ts/protocol';
 import type { NamedBatch } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { unreservedEnd } from '../dead-letters/pass-reserved.ts';
-import { Reservations } from '../dead-letters/reservations.ts';
 
 /** Applying a cursor may visit every group of its queue. This bounds the visits that are not charged yet. */
 const PENDING_VISITS_MAX = 8192;
@@ -19,14 +17,12 @@ export function allowsBatches(group: GroupState): boolean {
 /** Cursors that move forward and become idle. */
 export class Completions {
   readonly #context: PlanContext;
-  readonly #hasReservations: boolean;
   #group: GroupState | undefined;
   #partitions: number[] = [];
   #nexts: number[] = [];
 
   constructor(context: PlanContext) {
     this.#context = context;
-    this.#hasReservations = context.state.feature(Reservations).table.count > 0;
   }
 
   /** Whether {@link add} can complete the leased batch of a cursor. Otherwise `settle` must do it. */
@@ -39,15 +35,9 @@ export class Completions {
       cursors.next.get(cursorRow) < toExclusive &&
       allowsBatches(group) &&
       !cursors.hasRetries(cursorRow) &&
-      !this.meetsReservation(group, row, toExclusive) &&
+      state.skips.count({ group, row }, cursors.next.get(cursorRow)) === 0 &&
       (group.queue.jobCount === 0 || this.#context.jobs.allowsBatch({ group, row }))
     );
-  }
-
-  /** Whether a message from `offset` on is reserved for another group. */
-  meetsReservation(group: GroupState, row: number, offset: number): boolean {
-    if (!this.#hasReservations) return false;
-    return unreservedEnd(this.#context.state, { group, row }, offset) !== Infinity;
   }
 
   /** Completes the whole leased batch of a cursor that it {@link accepts}. Returns the number of messages. */

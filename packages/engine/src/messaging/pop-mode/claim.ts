@@ -18,12 +18,13 @@ import type { GroupState } from '../../state/queue-state.ts';
 import { arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { hashPair } from '../../tables/hash.ts';
-import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { readCursor, released } from '../groups/cursor-row.ts';
+import { passNextSkipped, passSkipped, stopAtHeld } from '../groups/skipping.ts';
 import { seedOfTarget, visibleEnd } from '../pop/claiming.ts';
 import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
 import { holdsForeignKey } from '../pop/foreign-key.ts';
-import { takeOffsets, uncancelledOffsets, withMarks } from '../pop/job-claims.ts';
+import { claimEnd, keptOffsets, takeOffsets } from '../pop/gaps.ts';
+import { withMarks } from '../pop/job-claims.ts';
 import { reserveSolo } from '../pop/solo.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
@@ -55,7 +56,7 @@ interface Taken {
 
 /**
  * Claims from one partition. Returns undefined on success, or the reason why it claimed nothing. A number says that it
- * has passed so many cancelled jobs or waiting parents instead, and must be called again.
+ * has passed so many skipped or held offsets instead, and must be called again.
  */
 export function claimShared(
   context: PlanContext,
@@ -70,11 +71,8 @@ export function claimShared(
     return 'empty';
   }
   const cursorRow = ensureCursor(context, target);
-  passReserved(context, target);
   const freshFrom = state.handouts.fresh(cursorRow, state.cursors.next.get(cursorRow));
-  const passed = target.queue.jobCount && context.jobs.passCancelled(target, freshFrom);
-  if (passed > 0) return passed;
-  if (target.queue.jobCount > 0 && context.jobs.holdSuspended(target, freshFrom)) return 1;
+  if (passOver(context, target, freshFrom)) return 1;
   const room = roomFor(context, claiming, target, cursorRow);
   if (room.messages <= 0) return blocked(target, room.reason);
   claiming.messagesLeft = Math.min(claiming.messagesLeft, HANDED_OUT_MAX - claiming.messageCount);
@@ -90,7 +88,9 @@ export function claimShared(
     claiming.scansLeft = 0;
     arm(state, group, row);
   }
-  const dropped = target.queue.jobCount && dropCancelled(context, target, ready);
+  const dropped =
+    target.queue.jobCount &&
+    ready.filter((it) => passOver(context, target, state.handouts.offset.get(it))).length;
   if (dropped > 0) return dropped;
   if (!claiming.command.autoAck && !isolate(state, claiming, target, ready)) return 'empty';
   const freshCount = Math.min(room.fresh, Math.min(budget, claiming.messagesLeft) - ready.length);
@@ -118,12 +118,9 @@ export function claimShared(
   claimTaken(context, claiming, { target, cursorRow }, taken);
   if (isShortened || !context.hasRoom()) claiming.bytesLeft = 0;
   // Mark the partition as ready again if this claim may have left messages for another worker.
+  const { skips } = state;
   const isAtGap =
-    freshCount > 0 &&
-    (unreservedEnd(state, target, freshFrom) === freshTo ||
-      (target.queue.jobCount > 0 &&
-        (context.jobs.isCancelled(target, freshTo) ||
-          context.jobs.unsuspendedEnd(target, freshTo, freshTo + 1, 1) === freshTo)));
+    freshCount > 0 && (skips.isSkipped(target, freshTo) || skips.isHeld(target, freshTo));
   if (claiming.messagesLeft === 0 || taken.isCut || isShortened || isAtGap) arm(state, group, row);
   return undefined;
 }
@@ -142,7 +139,7 @@ function isFreshTurn(
   return isMany && group.unsettledMax === Infinity && hashPair(0, leaseId[2], leaseId[3]) % 2 === 0;
 }
 
-/** Adds the offsets of fresh messages that are not cancelled jobs, and returns their end. */
+/** Adds the offsets of fresh messages that are not skipped, and returns their end. */
 function addFresh(
   context: PlanContext,
   claiming: Claiming,
@@ -151,27 +148,10 @@ function addFresh(
 ): number {
   const { from, countMax } = fresh;
   const end = from + countMax;
-  if (
-    countMax > 0 &&
-    target.queue.jobCount > 0 &&
-    context.jobs.uncancelledEnd(target, from, end) < end
-  )
-    return offsets[offsets.push(...uncancelledOffsets(context, claiming, target, fresh)) - 1]! + 1;
+  const kept = keptOffsets(context, claiming, target, fresh);
+  if (kept !== undefined) return offsets[offsets.push(...kept) - 1]! + 1;
   for (let offset = from; offset < end; offset += 1) offsets.push(offset);
   return end;
-}
-
-/** Where the fresh messages of a range meet one that is reserved for another group, or a job that a claim cannot span. */
-function freshEnd(
-  { state, jobs }: PlanContext,
-  target: ClaimTarget,
-  from: number,
-  toExclusive: number,
-  countMax: number,
-): number {
-  const end = Math.min(toExclusive, unreservedEnd(state, target, from));
-  if (target.queue.jobCount === 0) return end;
-  return jobs.unsuspendedEnd(target, from, end, countMax);
 }
 
 /** Drops the last offsets if the entry has no room for their jobs' records. Returns whether it did. */
@@ -185,16 +165,9 @@ function keepFitting(context: PlanContext, target: ClaimTarget, offsets: number[
   return offsets.splice(kept).length > 0;
 }
 
-/** Settles the cancelled jobs among `ready` and holds back the waiting parents. Returns their number. */
-function dropCancelled(
-  { state, jobs }: PlanContext,
-  target: ClaimTarget,
-  ready: readonly number[],
-): number {
-  return ready.filter((it) => {
-    const offset = state.handouts.offset.get(it);
-    return jobs.passCancelled(target, offset) > 0 || jobs.holdSuspended(target, offset);
-  }).length;
+/** Settles a skipped offset, or sets a held one aside. Returns false for any other. */
+function passOver(context: PlanContext, target: ClaimTarget, offset: number): boolean {
+  return passSkipped(context, target, offset) || stopAtHeld(context, target, offset);
 }
 
 function claimTaken(
@@ -224,7 +197,7 @@ function claimTaken(
   claiming.messagesLeft -= taken.offsets.length;
   if (taken.isCut) claiming.bytesLeft = 0;
   claiming.partitionsLeft -= 1;
-  passReserved(context, target);
+  passNextSkipped(context, target);
 }
 
 /**
@@ -313,7 +286,7 @@ function roomFor(
   if (fresh >= state.partitions.tail.get(row)) return none(idle);
   if (visibleTo < 0) return none('window');
   if (visibleTo <= fresh) return none('delayed');
-  const end = freshEnd(context, target, fresh, visibleTo, claiming.messagesLeft);
+  const end = claimEnd(state, target, fresh, visibleTo, claiming.messagesLeft);
   if (group.consumption.drain !== undefined) return none('draining');
   if (command.autoAck) return { messages, fresh: end - fresh, freshEnd: end, reason: idle };
   if (open >= group.unsettledMax) return none('unsettled_cap');
@@ -453,18 +426,17 @@ function handOut(
   return receiptFieldsOf(state, cursorRow, offsets);
 }
 
-/** Settles the cancelled jobs between the messages that were handed out and the next run. */
+/** Settles the skipped offsets between the messages that were handed out and the next run. */
 function passGap(
-  { state: { handouts, cursors }, jobs }: PlanContext,
+  context: PlanContext,
   { target, cursorRow }: { readonly target: ClaimTarget; readonly cursorRow: number },
   toExclusive: number,
 ): void {
   if (target.queue.jobCount === 0) return;
-  for (let offset = handouts.fresh(cursorRow, cursors.next.get(cursorRow)); offset < toExclusive;) {
-    const count = jobs.passCancelled(target, offset);
-    assert(count > 0, 'a claim leaves out a message that is not a cancelled job');
-    offset += count;
-  }
+  const { handouts, cursors } = context.state;
+  const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
+  if (fresh < toExclusive)
+    assert(passSkipped(context, target, fresh), 'a claim leaves out a message that is not skipped');
 }
 
 function redelivery(

@@ -5,6 +5,7 @@ import { EFFECT, END_REASON } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { endWindow, isAtLimit, isLost, startWalk } from '../../state/readiness.ts';
 import { appendNotices } from '../dead-letters/notices.ts';
+import { passSkipped } from '../groups/skipping.ts';
 import { sweepExpiries } from '../pop/expiries.ts';
 import { spareBatched } from './delivery-limit.ts';
 import { endMessage, settleLost } from './end-message.ts';
@@ -82,7 +83,7 @@ function endRow(context: PlanContext, row: number): void {
   if (state.handouts.visibleUs.get(row) > state.nowUs) return;
   if (state.handouts.isClaimed(row) && isAtLimit(state, row, group)) {
     const at = { group, row: cursors.index.partitionOf(cursorRow) };
-    if (context.jobs.passCancelled(at, state.handouts.offset.get(row)) > 0) return;
+    if (passSkipped(context, at, state.handouts.offset.get(row))) return;
     if (spareBatched(context, group, row)) return;
     endMessage(context, row, { group, reason: END_REASON.MAX_DELIVERIES });
   } else endWindow(state, row, group);

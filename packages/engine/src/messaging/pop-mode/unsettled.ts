@@ -47,24 +47,24 @@ export function countUnsettled(
   const { leaseFrom, leaseToExclusive } = cursors.deliveries;
   const leasedFrom = open === 0 ? from : Math.max(from, leaseFrom.get(cursorRow));
   const leasedTo = leaseToExclusive.get(cursorRow);
-  const processing = countUncancelled(view, { row, cursorRow, group }, leasedFrom, leasedTo);
+  const processing = countKept(view, { row, cursorRow, group }, leasedFrom, leasedTo);
   return { next, from, pending, processing };
 }
 
-/** The length of a range, without the cancelled jobs and the copies that `countPending` leaves out. */
-export function countUncancelled(
+/** The length of a range, without the skipped offsets that `countPending` leaves out. */
+export function countKept(
   { state }: EngineView,
   { row, cursorRow, group }: UnsettledPlace,
   from: number,
   toExclusive: number,
 ): number {
   const length = Math.max(0, toExclusive - from);
-  if (state.cancelled.isEmpty && state.reserved.isEmpty) return length;
+  if (!state.skips.has(row)) return length;
   if (cursorRow === 0 || group === undefined)
     return countWithoutCursor(state, row, from, { group, toExclusive });
   const head = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(row));
   const start = Math.max(from, head, state.handouts.fresh(cursorRow, head));
-  return length - countSkipped(state, { group, row }, head, [start, toExclusive]);
+  return length - countSkipped(state, { group, row }, head, start, toExclusive);
 }
 
 /**

@@ -11,8 +11,6 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { keepLeaseTimer, noteBackoff, arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
-import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
-import { Reservations } from '../dead-letters/reservations.ts';
 import { claimWithinRate } from '../flow-control/throttle.ts';
 import {
   copyOf,
@@ -22,15 +20,15 @@ import {
   released,
   withRetries,
 } from '../groups/cursor-row.ts';
+import { passNextSkipped, passSkipped, stopAtHeld } from '../groups/skipping.ts';
 import { claimShared } from '../pop-mode/claim.ts';
 import { limitForJobs, recordClaim, takeWithinBudget } from './budget.ts';
 import { leaseEndUs, seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
-import { SCANS_PER_CANCELLED, takeOffsets, uncancelledOffsets } from './job-claims.ts';
+import { SCANS_PER_SKIP, claimEnd, keptOffsets, takeOffsets } from './gaps.ts';
 import { leaseStartUs } from './leases.ts';
-import { SEARCH_STEP, newestUncancelledEnd } from './newest-uncancelled.ts';
 import { noteLimited, reserveSolo } from './solo.ts';
 import type { TakenSpans } from './spans.ts';
 
@@ -70,14 +68,14 @@ function claimVisible(
   do {
     const result = claim(context, claiming, target);
     if (typeof result !== 'number') return result;
-    claiming.scansLeft -= result * SCANS_PER_CANCELLED;
+    claiming.scansLeft -= result * SCANS_PER_SKIP;
   } while (claiming.scansLeft > 0);
   claiming.isCut = true;
   arm(context.state, target.group, target.row);
   return 'empty';
 }
 
-/** A number says that it has passed or searched so many cancelled jobs or reserved runs instead, and must be called again. */
+/** A number says that it has moved the cursor instead, with so much work, and must be called again. */
 function claimOrdered(
   context: PlanContext,
   claiming: Claiming,
@@ -86,8 +84,8 @@ function claimOrdered(
   const { state, jobs } = context;
   const { group, row } = target;
   const hasJobs = target.queue.jobCount > 0;
-  const { partitions, cursors } = state;
-  let cursorRow = cursors.find(row, group.number);
+  const { partitions, cursors, skips } = state;
+  const cursorRow = cursors.find(row, group.number);
   const blocked = blockedBy(state, group, cursorRow);
   if (blocked !== undefined) return blocked;
   const costBytes = state.openBlocks.costBytes;
@@ -95,7 +93,6 @@ function claimOrdered(
   claiming.scansLeft -= Math.ceil((state.openBlocks.costBytes - costBytes) / COST_BYTES_PER_SCAN);
   if (hasExpired && (isPaused(state, target) || noteBackoff(state, cursorRow, group)))
     return 'delayed';
-  if (passReserved(context, target)) cursorRow = cursors.find(row, group.number);
   const next = nextOffset(state, target, cursorRow);
   const retained = Math.max(next, partitions.logStart.get(row));
   // The messages after the cursor have no gaps, unless pop mode has settled some of them.
@@ -109,27 +106,18 @@ function claimOrdered(
     if (cursorRow !== 0 && next < start) skipRemoved(context, cursorRow, start);
     return 'empty';
   }
+  if (passSkipped(context, target, start)) return 1;
   let visibleTo = visibleEnd(state, target.queue, { row, from: start });
   if (visibleTo < 0) return 'window';
   if (start >= visibleTo) return 'delayed';
   // Conflation does not skip a pipeline that has started.
   if (hasJobs && group.conflation && jobs.unsteppedEnd(target, start, start + 1, 1) === start)
     visibleTo = start + 1;
-  const freeTo = hasJobs
-    ? jobs.unsuspendedEnd(target, start, visibleTo, claiming.messagesLeft)
-    : visibleTo;
-  const isStopped = freeTo < visibleTo && (freeTo === start || group.conflation);
-  if (isStopped && jobs.holdSuspended(target, freeTo)) return 'delayed';
-  const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
-  if (uncancelledTo === start) return jobs.passCancelled(target, start);
-  const hasGaps =
-    uncancelledTo < Math.min(visibleTo, start + claiming.messagesLeft) && !group.conflation;
-  const end =
-    group.conflation && (uncancelledTo < visibleTo || state.feature(Reservations).table.count > 0)
-      ? newestUncancelledEnd(context, target, { from: start, toExclusive: visibleTo })
-      : Math.min(hasGaps ? visibleTo : uncancelledTo, unreservedEnd(state, target, start));
-  if (end === undefined) return SEARCH_STEP;
-  if (start >= end) return 'empty';
+  const stopAt = group.conflation ? skips.nextHeld(target, start) : start;
+  if (stopAt < visibleTo && stopAtHeld(context, target, stopAt)) return 'delayed';
+  const end = group.conflation
+    ? skips.keptEnd(target, start, visibleTo)
+    : claimEnd(state, target, start, visibleTo, claiming.messagesLeft);
   const cursor =
     cursorRow === 0
       ? newCursor(partitions.number.get(row), group.number, next)
@@ -137,10 +125,9 @@ function claimOrdered(
   const from = group.conflation ? end - 1 : start;
   const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
   if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
-  const batchTo =
-    hasJobs && !group.conflation ? Math.min(freeTo, jobs.batchEnd(target, start)) : end;
+  const batchTo = hasJobs && !group.conflation ? jobs.batchEnd(target, start) : end;
   const visible = Math.min(end, rest?.toExclusive ?? end, batchTo);
-  return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible, hasGaps });
+  return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible });
 }
 
 /** What a claim may take. `from` is its first message, and only conflation lets its lease `start` before that. */
@@ -149,7 +136,6 @@ interface Offer {
   readonly start: number;
   readonly from: number;
   readonly toExclusive: number;
-  readonly hasGaps: boolean;
 }
 
 function deliver(
@@ -174,11 +160,10 @@ function deliver(
   const attempt = autoAck
     ? commit(context, cursor, toExclusive)
     : lease(context, claiming, target, { cursor, from: offer.start, toExclusive });
-  if (autoAck) passReserved(context, target);
+  if (autoAck) passNextSkipped(context, target);
   else if (hasJobs) marks = jobs.delivered(target, spans, false);
-  // Cancelled jobs at the end are no sign that the bytes have run out.
-  const end =
-    offer.hasGaps && jobs.isCancelled(target, toExclusive) ? toExclusive : offer.toExclusive;
+  // Skipped offsets at the end are no sign that the bytes have run out.
+  const end = state.skips.isSkipped(target, toExclusive) ? toExclusive : offer.toExclusive;
   recordClaim(state, claiming, { queue, row, from, end, attempt, jobs: marks }, taken);
   if (!context.hasRoom()) claiming.bytesLeft = 0;
   return undefined;
@@ -193,9 +178,7 @@ function takeJobs(
 ): TakenSpans {
   const { from, toExclusive } = range;
   const countMax = claiming.messagesLeft;
-  const offsets = range.hasGaps
-    ? uncancelledOffsets(context, claiming, target, { ...range, countMax })
-    : undefined;
+  const offsets = keptOffsets(context, claiming, target, { from, toExclusive, countMax });
   const wanted = offsets ? offsets.at(-1)! + 1 : Math.min(toExclusive, from + countMax);
   const end = context.jobs.fittingEnd(target, from, wanted, { bytes: context.roomBytes });
   if (offsets === undefined) return takeWithinBudget(context, claiming, target.row, from, end);

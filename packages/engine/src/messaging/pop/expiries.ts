@@ -95,8 +95,8 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
     return;
   }
   const offset = leaseToExclusive - 1;
-  // The next claim passes a cancelled job.
-  if (context.jobs.isCancelled({ group, row }, offset)) return context.emit(cursor);
+  // The next claim passes a skipped message.
+  if (context.state.skips.isSkipped({ group, row }, offset)) return context.emit(cursor);
   const retryCount = failuresAt(cursor, offset);
   const deliveries = expiriesAt(cursor, offset) + retryCount + 1;
   const { keepsDeadLetters, options } = group.queue;

@@ -69,7 +69,7 @@ export class FirstDeliveries {
       cursorRow === 0 ? (seed ?? seedOfGroup(state, group, row)) : cursors.next.get(cursorRow);
     const tail = partitions.tail.get(row);
     if (from >= tail || from < partitions.logStart.get(row)) return false;
-    if (this.#completions.meetsReservation(group, row, from)) return false;
+    if (state.skips.count({ group, row }, from) > 0) return false;
     const hasJobs = group.queue.jobCount > 0;
     // A cursor that starts after the subscription does skips jobs, which only its own effect shows.
     if (hasJobs && cursorRow === 0 && from !== seedOfGroup(state, group, row)) return false;

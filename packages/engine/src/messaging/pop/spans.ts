@@ -31,7 +31,7 @@ export interface TakenSpans {
   readonly spans: readonly BlockSpan[];
   readonly toExclusive: number;
   readonly sizeBytes: number;
-  /** How many cancelled jobs lie between the spans. */
+  /** How many skipped offsets lie between the spans. */
   readonly leftOut?: number;
 }
 

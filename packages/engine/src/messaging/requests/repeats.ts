@@ -20,7 +20,7 @@ import { ownerOf } from '../../state/tenancy/owner.ts';
 import type { RecentRequests } from '../../tables/recent-requests.ts';
 import { splitSubjects, withSubjects } from '../../tables/result-subjects.ts';
 import { recallHandouts } from '../pop-mode/recall.ts';
-import { leasedOffsets, spansAt } from '../pop/job-claims.ts';
+import { leasedOffsets, spansAt } from '../pop/gaps.ts';
 import { isConflated, liveLeases } from '../pop/leases.ts';
 import { completeRecalled } from '../pop/recalled.ts';
 import { takeSpans } from '../pop/spans.ts';

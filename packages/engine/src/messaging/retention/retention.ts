@@ -278,7 +278,7 @@ function progressOf(context: PlanContext, queue: QueueState, row: number): Progr
   let subscribedUs = Infinity;
   for (const group of queue.groups) {
     const cursorRow = state.cursors.find(row, group.number);
-    // A cursor that only a cancellation has created completes nothing from before the subscription.
+    // A cursor that exists only for skipped offsets completes nothing from before the subscription.
     const isUnused =
       queue.jobCount > 0 &&
       state.blocks.tails.oldestUs(row) < group.fromUs &&

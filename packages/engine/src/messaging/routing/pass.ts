@@ -30,7 +30,6 @@ import { retainingRow, SCAN_BYTES } from '../../state/routing/history.ts';
 import type { Rule } from '../../state/routing/route.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { Route, RouteCipher } from '../../state/routing/routes.ts';
-import { Reservations } from '../dead-letters/reservations.ts';
 import { checkPush, planUnchargedPush } from '../push/push.ts';
 import { Copies } from './copies.ts';
 import { fieldsOf, wantFields } from './scans.ts';
@@ -132,13 +131,14 @@ export class Pass {
     if (isLater || producerSub !== kind.producerSub || wasSealed !== kind.isSealed)
       this.#store(progressAt(append, first));
     this.#batchKind = kind;
-    const reserved = state.feature(Reservations);
+    const reservedRow = state.partitions.numbers.get(append.partition);
     for (let ordinal = first; ordinal < append.count && this.#readers.length > 0; ordinal += 1) {
       const isSpent = this.#budget.left <= 0 || !this.#context.hasRoom(this.#batchBytes);
       if (isSpent && this.#hasRead) return this.finish(progressAt(append, ordinal));
       this.#hasRead = true;
       // A replay for one group is for no route.
-      if (reserved.has(append.partition, block.baseOffset + ordinal)) {
+      const at = block.baseOffset + ordinal;
+      if (state.skips.countReserved(reservedRow, undefined, at, at + 1) > 0) {
         this.#budget.left -= MESSAGE_BYTES;
         continue;
       }

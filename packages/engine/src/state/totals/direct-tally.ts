@@ -12,8 +12,6 @@ import {
   addToGroup,
   CHANGE,
   countPending,
-  hasCancelledIn,
-  hasReservedIn,
   indexPending,
   removeUnread,
 } from './partition-tally.ts';
@@ -36,8 +34,7 @@ export function tallyAppend(
 ): boolean {
   const { partitions } = state;
   const { groups } = queue;
-  if (groups.length > GROUPS_MAX || hasCancelledIn(state, row) || hasReservedIn(state, row))
-    return false;
+  if (groups.length > GROUPS_MAX || state.skips.has(row)) return false;
   const ordinal = partitions.ordinal.get(row);
   for (const { tally } of groups)
     if (tally.unread?.counts !== undefined && !tally.cursors.has(ordinal)) return false;
@@ -85,7 +82,7 @@ export function tallyCursorPut(
   const previous = cursorRow === 0 ? 0 : cursors.next.get(cursorRow);
   if (queue.groups.length > GROUPS_MAX || next < previous) return false;
   const isMove = cursorRow === 0 || next > previous;
-  if (isMove && (hasCancelledIn(state, row) || hasReservedIn(state, row))) return false;
+  if (isMove && state.skips.has(row)) return false;
   for (const it of queue.groups) if (it.handouts > 0 && (isMove || it === group)) return false;
   const tally = (queue.tally ??= new QueueTally());
   const ordinal = partitions.ordinal.get(row);

@@ -45,7 +45,7 @@ export class FailedMessages {
     else this.setCount(queue, row, 0);
   }
 
-  /** Call when the cursors, hand-outs, cancelled jobs or retained messages of a partition change. */
+  /** Call when the cursors, hand-outs, skipped offsets or retained messages of a partition change. */
   noteChange(row: number): void {
     if (this.hasAny(row)) this.stale.push(row);
   }

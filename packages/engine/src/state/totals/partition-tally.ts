@@ -9,13 +9,11 @@ import type { GroupAt } from '../job-events.ts';
 import type { OpenBlocks } from '../open-blocks.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupState, QueueState } from '../queue-state.ts';
+import type { Skips } from '../skips/skips.ts';
 import { bucketOf } from './bucket-table.ts';
-import type { CancelledCounts, PartitionId } from './cancelled-counts.ts';
 import type { FailedMessages } from './failed-messages.ts';
 import { PRECISION } from './oldest-index.ts';
 import type { OldestIndex } from './oldest-index.ts';
-import { ANY_GROUP } from './reserved-counts.ts';
-import type { ReservedCounts } from './reserved-counts.ts';
 import { QueueTally } from './tallies.ts';
 import type { GroupTally, Unread } from './tallies.ts';
 
@@ -27,15 +25,11 @@ export interface CountedState {
   readonly handouts: Handouts;
   readonly blocks: BlockIndex;
   readonly openBlocks: OpenBlocks;
-  readonly cancelled: CancelledCounts;
-  readonly reserved: ReservedCounts;
+  readonly skips: Skips;
   readonly failedMessages: FailedMessages;
   readonly closedUs: number;
   queueOf(partitionRow: number): QueueState | undefined;
 }
-
-/** Bounds the work of one count. Beyond it, cancelled jobs and copies are taken to be the same messages. */
-const SPLITS_MAX = 64;
 
 /** Bits for the kinds of changes to a partition, other than appends. */
 export const CHANGE = {
@@ -58,8 +52,7 @@ export interface Changes {
 
 /**
  * Retained messages of a partition that a cursor has not settled; for cursor row 0, see {@link countWithoutCursor}.
- * Copies for other groups do not count. Nor do cancelled jobs, except for the head and hand-outs: the leader settles a
- * cancelled job there as soon as no worker holds it.
+ * Skipped offsets do not count, except for the head and hand-outs: the leader settles those as soon as no worker holds them.
  */
 export function countPending(state: CountedState, row: number, cursorRow: number): number {
   const { cursors, partitions, handouts } = state;
@@ -69,10 +62,10 @@ export function countPending(state: CountedState, row: number, cursorRow: number
   const open = handouts.open(cursorRow);
   const fresh = open === 0 ? from : Math.max(from, handouts.fresh(cursorRow, next));
   const unsettled = Math.min(tail - from, tail - fresh + open);
-  if (state.cancelled.isEmpty && state.reserved.isEmpty) return unsettled;
+  if (!state.skips.has(row)) return unsettled;
   if (cursorRow === 0) return countWithoutCursor(state, row, from);
   const group = state.groups.get(cursors.index.groupOf(cursorRow))!;
-  return unsettled - countSkipped(state, { group, row }, from, [fresh, tail]);
+  return unsettled - countSkipped(state, { group, row }, from, fresh);
 }
 
 /**
@@ -89,101 +82,26 @@ export function countWithoutCursor(
   }: { readonly group?: GroupState | undefined; readonly toExclusive?: number } = {},
 ): number {
   let count = Math.max(0, toExclusive - from);
-  if (!hasReservedIn(state, row)) return count;
+  if (!state.skips.has(row)) return count;
   if (group !== undefined)
-    return count - countForeign(state, { group, row }, from + 1, toExclusive);
-  const partition = state.partitions.number.get(row);
-  for (const { name, number } of state.queueOf(row)?.groups ?? []) {
-    if (name !== QUEUE_MODE_GROUP && state.cursors.find(row, number) !== 0)
-      count -= state.reserved.countIn(partition, number, from + 1, toExclusive);
+    return count - state.skips.countForeign({ group, row }, from + 1, toExclusive);
+  for (const it of state.queueOf(row)?.groups ?? []) {
+    if (it.name !== QUEUE_MODE_GROUP && state.cursors.find(row, it.number) !== 0)
+      count -= state.skips.countReserved(row, it, from + 1, toExclusive);
   }
   return count;
 }
 
-/** The messages of a range that a group will not get. A cancelled job at `head` is not among them. */
+/** The skipped offsets of a range, which ends at the tail by default. `head` is among them only as another group's copy. */
 export function countSkipped(
-  state: CountedState,
+  { skips }: CountedState,
   at: GroupAt,
   head: number,
-  [from, toExclusive]: readonly [number, number],
-): number {
-  const start = Math.max(from, head + 1);
-  const cancelled = countCancelled(state, at, start, toExclusive);
-  if (!hasReservedIn(state, at.row)) return cancelled;
-  const foreign = countForeign(state, at, from, toExclusive);
-  if (cancelled === 0 || foreign === 0) return cancelled + foreign;
-  const both = countCancelledCopies(state, at, start, toExclusive);
-  return Math.min(toExclusive - from, cancelled + foreign - both);
-}
-
-/** The copies for any one group from an offset on. */
-function countCopies(state: CountedState, row: number, from: number): number {
-  if (!hasReservedIn(state, row)) return 0;
-  const { number, tail } = state.partitions;
-  return state.reserved.countIn(number.get(row), ANY_GROUP, from, tail.get(row));
-}
-
-/** The copies for other groups in a range. */
-function countForeign(
-  { partitions, reserved }: CountedState,
-  { group, row }: GroupAt,
   from: number,
-  toExclusive: number,
+  toExclusive?: number,
 ): number {
-  const partition = partitions.number.get(row);
-  const all = reserved.countIn(partition, ANY_GROUP, from, toExclusive);
-  return all - reserved.countIn(partition, group.number, from, toExclusive);
-}
-
-/** The copies for other groups that are cancelled jobs too. It halves the range until a part has only one kind. */
-function countCancelledCopies(
-  state: CountedState,
-  at: GroupAt,
-  start: number,
-  end: number,
-): number {
-  const [id, { name }] = [idOf(state, at.row), at.group];
-  let splitsLeft = SPLITS_MAX;
-  const count = (from: number, to: number): number => {
-    const foreign = countForeign(state, at, from, to);
-    if (foreign === 0) return 0;
-    const cancelled =
-      state.cancelled.countIn(id, name, from, to) +
-      state.cancelled.countReaching(id, name, start, from) -
-      state.cancelled.countReaching(id, name, start, to);
-    if (cancelled === 0 || Math.max(foreign, cancelled) >= to - from || splitsLeft === 0)
-      return Math.min(foreign, cancelled);
-    splitsLeft -= 1;
-    const middle = Math.floor((from + to) / 2);
-    return count(from, middle) + count(middle, to);
-  };
-  return count(start, end);
-}
-
-/** Whether a partition has a copy that only one group gets. */
-export function hasReservedIn({ reserved, partitions }: CountedState, row: number): boolean {
-  return !reserved.isEmpty && reserved.has(partitions.number.get(row));
-}
-
-/** The cancelled jobs of a group in a range, which ends at the tail by default. */
-export function countCancelled(
-  state: CountedState,
-  { group, row }: GroupAt,
-  from: number,
-  toExclusive = state.partitions.tail.get(row),
-): number {
-  if (state.cancelled.isEmpty || from >= toExclusive) return 0;
-  const count = state.cancelled.countIn(idOf(state, row), group.name, from, toExclusive);
-  return Math.min(count, toExclusive - from);
-}
-
-/** Whether a partition has a cancelled job of any group. */
-export function hasCancelledIn(state: CountedState, row: number): boolean {
-  return !state.cancelled.isEmpty && state.cancelled.has(idOf(state, row));
-}
-
-function idOf({ partitions }: CountedState, row: number): PartitionId {
-  return { queue: partitions.queue.get(row), partition: partitions.number.get(row) };
+  const atHead = skips.countForeign(at, from, Math.min(head + 1, toExclusive ?? Infinity));
+  return atHead + skips.count(at, Math.max(from, head + 1), toExclusive);
 }
 
 /** Whether the passing of time alone may change which of a cursor's messages are in flight or ready. */
@@ -212,7 +130,7 @@ export function tallyPartition(
   const retained = partitions.tail.get(row) - partitions.logStart.get(row);
   const logStart = partitions.logStart.get(row);
   const unread = countWithoutCursor(state, row, logStart);
-  const reserved = countCopies(state, row, logStart + 1);
+  const reserved = state.skips.countReserved(row, undefined, logStart + 1);
   const ordinal = partitions.ordinal.get(row);
   let slowestNamed = 0;
   let queueMode = 0;

@@ -101,6 +101,12 @@ export class Totals {
     this.#kinds[this.#markDirty(row)]! |= kind;
   }
 
+  /** Call before the skipped offsets of a partition change. While a checkpoint is loaded, no queue has totals yet. */
+  beforeSkip(row: number, isReservation: boolean): void {
+    if (this.#state.queueOf(row)?.tally === undefined) this.#state.failedMessages.noteChange(row);
+    else this.beforeChange(row, isReservation ? CHANGE.TRIM : CHANGE.CURSOR);
+  }
+
   /** Call before a partition is removed. */
   beforeRemoval(row: number): void {
     const queue = this.#state.queueOf(row);

@@ -1,13 +1,13 @@
 // The one way in which a job becomes cancelled. The other files of this folder keep its message from its groups.
 
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
+import { settleSkipped } from '../../../messaging/groups/skipping.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { groupsAt } from '../places.ts';
 import type { Job } from '../records/record.ts';
 import { changedJob, storeJob } from '../records/write.ts';
 import { isInLease } from '../sweep.ts';
-import { settleCancelled } from './cancelled.ts';
 import { unblockGroup, withholdJob } from './unblock.ts';
 
 /** Cancels an open job, together with the other changes of its record. */
@@ -42,6 +42,6 @@ function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): 
       (job.step > 0 ? job.finishedUs : job.startedUs) + 1;
   if (holdsJob) context.emit(released(readCursor(state, cursorRow)));
   else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0)
-    settleCancelled(context, at, offset);
+    settleSkipped(context, at, offset);
   unblockGroup(context, at, offset);
 }

@@ -20,12 +20,11 @@ describe.each([
   ['tombstones', 2],
 ])('behind 3,000 %s', (_, seconds) => {
   test('conflation delivers the newest message that is left', () => {
-    const { driver, cancel, pass, pop } = start({ partitionsScannedMax: 1000 });
+    const { driver, cancel, pass } = start({ partitionsScannedMax: 1000 });
     for (const data of ['old', 'new']) driver.push({ queue: 'q', id: data, data });
     cancel(3000, (i) => (i % 2 === 0 ? 'g' : null));
     pass(seconds);
-    expect(driver.pop({ ...AT, conflation: true })).toMatchObject({ messages: [], isCut: true });
-    expect(pop({ conflation: true })).toEqual(['new']);
+    expect(driver.pop({ ...AT, conflation: true })).toMatchObject({ messages: [{ data: 'new' }] });
   });
 });
 

@@ -10,13 +10,12 @@ import type { GroupState } from '../../../state/queue-state.ts';
 import { firstKeys } from '../../../state/scans.ts';
 import type { State } from '../../../state/state.ts';
 import { OBJECT_BYTES } from '../../../state/tenancy/object-bytes.ts';
-import { countCancelled } from '../../../state/totals/partition-tally.ts';
 import type { Row } from '../../../tables/page.ts';
 import { fitsShare } from '../../quotas/state-growth.ts';
-import { isCancelledAt } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { Jobs } from '../records/state.ts';
 import { setSide } from '../records/write.ts';
+import { SkippedPlaces } from './skipped-places.ts';
 
 /** How often a mark is checked for whether its partition is gone. */
 const RECHECK_US = 86_400_000_000;
@@ -81,15 +80,15 @@ export function createCursorsLater(
   from = 0,
   delayUs = 0,
 ): void {
-  const { cancelled, nowUs } = context.state;
+  const { state } = context;
   const { queue } = group;
-  const partition = cancelled.partitionFrom({ queue: queue.number, partition: from });
+  const partition = state.feature(SkippedPlaces).partitionFrom(queue.number, from);
   if (partition === undefined || !group.isRegistered || queue.isDeleted) return;
   setSide(
     context,
     sideKey(queue.tenant, SIDE.CURSORS, group.number),
     numbersKey(partition),
-    nowUs + delayUs,
+    state.nowUs + delayUs,
   );
 }
 
@@ -105,7 +104,7 @@ export function stepCursors(context: PlanContext, { key, value }: Row): void {
     return;
   const at = { group, row };
   const seed = seedOfGroup(state, group, row);
-  if (!isCancelledAt(state, at, seed) && countCancelled(state, at, seed) === 0) return;
+  if (state.skips.count(at, seed) === 0) return;
   if (!admitProvisional(context, group, lastNumber(value))) return;
   ensureCursor(context, { ...at, queue: group.queue, seed: undefined });
   markProvisional(context, at);

@@ -18,6 +18,7 @@ import type { Job, JobPlace } from '../records/record.ts';
 import { isCancelledJob, isOpenState } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { keepLink, setSide, storeJob } from '../records/write.ts';
+import { hasCancelledIn } from './skipped-places.ts';
 
 /** How often a tombstone is checked for whether its messages are gone. */
 const RECHECK_US = 86_400_000_000;
@@ -31,27 +32,22 @@ interface Tombstone extends Owner {
   readonly last: number;
 }
 
-/** The first tombstone of a partition that ends at a place or after it. */
-export function tombstoneFrom(state: State, place: JobPlace): Tombstone | undefined {
-  const { side, tombstones } = state.feature(Jobs);
-  const tenant = tombstones.has(place.queue) ? state.queues.get(place.queue)?.tenant : undefined;
+function tombstoneAt(state: State, place: JobPlace): Tombstone | undefined {
+  const tenant = state.queues.get(place.queue)?.tenant;
   if (tenant === undefined) return undefined;
   const prefix = sideKey(tenant, SIDE.TOMBSTONE, place.queue, place.partition);
   const after = place.offset === 0 ? undefined : keyOf(tenant, place, place.offset - 1);
-  const [row] = side.rows({ prefix, after });
-  return row && { tenant, ...decodeTombstone(row) };
-}
-
-function tombstoneAt(state: State, place: JobPlace): Tombstone | undefined {
-  const found = tombstoneFrom(state, place);
+  const [row] = state.feature(Jobs).side.rows({ prefix, after });
+  const found = row && { tenant, ...decodeTombstone(row) };
   return found !== undefined && found.first <= place.offset ? found : undefined;
 }
 
 /** The owner of a message that has a tombstone, or is about to get one. */
 export function cancelledOwnerAt(state: State, place: JobPlace): Owner | undefined {
+  if (!hasCancelledIn(state, place)) return undefined;
   const jobs = state.feature(Jobs);
   const tombstone = tombstoneAt(state, place);
-  if (tombstone !== undefined || jobs.cancellations === 0) return tombstone;
+  if (tombstone !== undefined) return tombstone;
   const [former, queue] = [jobs.places.dormantFrom(place), state.queues.get(place.queue)];
   if (former?.offset !== place.offset || queue === undefined) return undefined;
   return cancellationOf(state, queue.tenant, former.serial);

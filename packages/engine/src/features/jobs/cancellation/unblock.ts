@@ -2,23 +2,21 @@
 // message, or the cause of a backoff.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { passReserved } from '../../../messaging/dead-letters/pass-reserved.ts';
 import { endFailurePause, isPausedFor } from '../../../messaging/flow-control/failure-pauses.ts';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
+import { leasedUntilUs, passSkipped, settleSkipped } from '../../../messaging/groups/skipping.ts';
 import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
-import { isLeased } from '../../../messaging/pop-mode/handout-row.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
-import { hasCancelledIn } from '../../../state/totals/partition-tally.ts';
-import { isCancelledAt, passCancelled, settleCancelled } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
-import { groupsAt, nextOffsetOf, retainedRow } from '../places.ts';
+import { groupsAt, nextOffsetOf, placeAt, retainedRow } from '../places.ts';
 import { admitProvisional, isProvisional, markProvisional } from './provisional-cursors.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
 import { Jobs } from '../records/state.ts';
+import { hasCancelledIn } from './skipped-places.ts';
 import { addTombstone, cancellationOf } from './tombstones.ts';
 import { setSide } from '../records/write.ts';
 
@@ -29,7 +27,7 @@ const RECHECK_US = 60_000_000;
 export function unblockGroup(context: PlanContext, at: GroupAt, offset: number): void {
   const { state } = context;
   const { group, row } = at;
-  if (!isCancelledAt(state, at, offset)) return;
+  if (!state.skips.isSkipped(at, offset)) return;
   const known = state.cursors.find(row, group.number);
   if (known === 0 && (!group.isRegistered || offset < seedOfGroup(state, group, row))) return;
   if (known === 0 && !admitProvisional(context, group)) return;
@@ -38,15 +36,13 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
   const cursorRow = known === 0 || group.isPopMode ? ensureCursor(context, target) : known;
   const isHandedOut = state.handouts.find(cursorRow, offset) !== 0;
   const isNext = offset === nextOffsetOf(state, at, cursorRow);
-  const freeUs = heldUntilUs(state, at, offset);
+  const freeUs = leasedUntilUs(state, at, offset);
   if (freeUs > 0) {
     if (isNext || isHandedOut) unblockLater(context, at, offset, freeUs);
     return;
   }
-  if (isNext || (isHandedOut && group.isPopMode)) {
-    passCancelled(context, at, offset);
-    if (!state.cursors.hasLease(cursorRow)) passReserved(context, target);
-  } else {
+  if (isNext || (isHandedOut && group.isPopMode)) passSkipped(context, at, offset);
+  else {
     if (isInBackoffFor(state, at, cursorRow, offset))
       context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     if (isHandedOut) settleInherited(context, at, cursorRow, offset);
@@ -65,17 +61,7 @@ function settleInherited(
   const { leaseToExclusive } = readCursor(context.state, cursorRow);
   if (offset < leaseToExclusive)
     unblockLater(context, at, offset, context.state.nowUs + RECHECK_US);
-  else settleCancelled(context, at, offset);
-}
-
-/** The end of the live lease that keeps a group from passing a message, or 0. */
-export function heldUntilUs(state: State, { group, row }: GroupAt, offset: number): number {
-  const { cursors, handouts, nowUs } = state;
-  const cursorRow = cursors.find(row, group.number);
-  if (cursorRow === 0) return 0;
-  if (cursors.isLeased(cursorRow, nowUs)) return cursors.deliveries.leaseExpiresUs.get(cursorRow);
-  const handout = group.isPopMode ? handouts.find(cursorRow, offset) : 0;
-  return handout !== 0 && isLeased(state, handout) ? handouts.visibleUs.get(handout) : 0;
+  else settleSkipped(context, at, offset);
 }
 
 function isInBackoffFor(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {
@@ -96,7 +82,8 @@ export function unblockLater(
 ): void {
   const { state } = context;
   const { group, row } = at;
-  if (!hasCancelledIn(state, row) || !isCancelledAt(state, at, offset)) return;
+  if (!hasCancelledIn(state, placeAt(state, row, offset)) || !state.skips.isSkipped(at, offset))
+    return;
   const partition = state.partitions.number.get(row);
   const key = sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partition, offset);
   setSide(context, key, numbersKey(), dueUs);
@@ -110,7 +97,7 @@ export function unblockNextLater(context: PlanContext, at: GroupAt): void {
 
 /** Call it for a new copy or a newly known place, which may be that of a cancelled job. */
 export function unblockGroupsLater(context: PlanContext, place: JobPlace): void {
-  if (!context.state.cancelled.has(place)) return;
+  if (!hasCancelledIn(context.state, place)) return;
   for (const at of groupsAt(context.state, { group: undefined }, place))
     unblockLater(context, at, place.offset);
 }

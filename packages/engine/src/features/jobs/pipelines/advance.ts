@@ -3,8 +3,8 @@
 import { END_REASON, SUSPENDED_US } from '@queen-ts/protocol';
 import { fileDeadLetter } from '../../../messaging/dead-letters/file.ts';
 import { appendNotices } from '../../../messaging/dead-letters/notices.ts';
-import { passReserved } from '../../../messaging/dead-letters/pass-reserved.ts';
 import { NO_ATTEMPT, movedTo, readCursor } from '../../../messaging/groups/cursor-row.ts';
+import { passNextSkipped, stopAtHeld } from '../../../messaging/groups/skipping.ts';
 import { endMessage } from '../../../messaging/pop-mode/end-message.ts';
 import { unsettledRun } from '../../../state/handouts.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
@@ -26,7 +26,7 @@ import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { storeJob, updateJob } from '../records/write.ts';
 import { isDeadlocked } from './deadlock.ts';
-import { holdSuspended, nextToClaim, unsuspendedEnd } from './suspension.ts';
+import { nextToClaim } from './suspension.ts';
 
 /** How long a parent waits for room for its dead letter. */
 const NO_ROOM_WAIT_US = 1_000_000;
@@ -59,7 +59,7 @@ function holdWhereNext(context: PlanContext, job: Job): void {
   for (const place of job.places)
     for (const at of groupsAt(context.state, job, place))
       if (at.group.number === job.runner && nextToClaim(context.state, at) === place.offset)
-        holdSuspended(context, at, place.offset);
+        stopAtHeld(context, at, place.offset);
 }
 
 /** A step that continues after failures also waits for the failed children that were retried meanwhile. */
@@ -104,7 +104,7 @@ function isReached(state: State, at: GroupAt, offset: number): boolean {
   if (at.group.isPopMode) return handouts.find(cursorRow, offset) !== 0;
   const next = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(at.row));
   const isNext = at.group.conflation
-    ? unsuspendedEnd(state, at, [next, offset + 1], 1) === offset
+    ? state.skips.nextHeld(at, next) === offset
     : unsettledRun(handouts, cursorRow, next).from === offset;
   return isNext && cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
 }
@@ -123,7 +123,7 @@ function reject(context: PlanContext, at: GroupAt, offset: number, error: string
     const { partition } = cursor;
     fileDeadLetter(context, { partition, group: group.number, offset, retryCount: 0, error });
     context.emit({ ...movedTo(cursor, offset + 1), ...NO_ATTEMPT });
-    passReserved(context, { queue: group.queue, group, row, seed: undefined });
+    passNextSkipped(context, at);
   }
   appendNotices(context);
 }

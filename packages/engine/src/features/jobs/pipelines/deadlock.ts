@@ -150,14 +150,15 @@ class Search {
     if (place === undefined) return undefined;
     const goal = this.#goalBefore(waiter, place);
     const { places } = this.#jobs;
-    let next = goal ? undefined : places.suspendedFrom({ ...place, offset: 0 });
-    while (
-      next &&
-      this.#blocks(this.#jobs.get(next.serial)!, waiter, place) &&
-      this.#visitsLeft-- > 0
+    let next = goal ? undefined : places.steppedFrom({ ...place, offset: 0 });
+    for (
+      ;
+      next && this.#visitsLeft-- > 0;
+      next = places.steppedFrom({ ...place, offset: next.offset + 1 })
     ) {
-      this.#add([next.serial]);
-      next = places.suspendedFrom({ ...place, offset: next.offset + 1 });
+      const job = this.#jobs.get(next.serial)!;
+      if (!this.#blocks(job, waiter, place)) break;
+      if (isSuspended(job)) this.#add([next.serial]);
     }
     return goal;
   }

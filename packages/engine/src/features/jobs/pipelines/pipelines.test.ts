@@ -191,7 +191,7 @@ test('cancellations ask the budget for what they store for each group', () => {
   while (submit({ id: `j${count}`, group: undefined }).kind === 'jobs') count += 1;
   while (count > 0) cancel(`j${--count}`);
   planDue();
-  expect(budgetBytes(driver.replica.state)).toBeLessThan(1.06 * 50_000);
+  expect(budgetBytes(driver.replica.state)).toBeLessThan(1.1 * 50_000);
 });
 
 function named(prefix: string, length: number, fields = {}) {

@@ -5,6 +5,7 @@ import type { JobsCommand, JobsOutcome, JobStep, Refused } from '@queen-ts/proto
 import { mintedJobId } from '@queen-ts/protocol';
 import { countUnstarted, refund } from '../../../messaging/flow-control/refund.ts';
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
+import { stopAtHeld } from '../../../messaging/groups/skipping.ts';
 import { admitCost } from '../../../state/cost.ts';
 import type { PreparedRider } from '../../../state/feature-types.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
@@ -29,7 +30,6 @@ import { prepareJobs } from '../submit/admit.ts';
 import { placeChildren } from './child-partitions.ts';
 import { BatchLimits } from './batch-limits.ts';
 import { refuseDeadlock } from './deadlock.ts';
-import { holdSuspended } from './suspension.ts';
 
 /** What the link to a child takes in memory beside its tenant, and what its id takes in the list. */
 const LINK_BYTES = 48;
@@ -171,13 +171,13 @@ function suspend(
 function giveBack(context: PlanContext, group: GroupState, place: JobPlace): void {
   const { state } = context;
   const at = { group, row: retainedRow(state, place) };
-  if (group.isPopMode) return void holdSuspended(context, at, place.offset);
+  if (group.isPopMode) return void stopAtHeld(context, at, place.offset);
   const cursorRow = state.cursors.find(at.row, group.number);
   const unstarted = countUnstarted(context, cursorRow, [place.offset]);
   const leaseEnd = state.cursors.deliveries.leaseToExclusive.get(cursorRow);
   state.feature(BatchLimits).noteStep(at, place.offset, leaseEnd > place.offset + 1);
   const next = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(at.row));
-  if (next === place.offset || group.conflation) holdSuspended(context, at, place.offset);
+  if (next === place.offset || group.conflation) stopAtHeld(context, at, place.offset);
   else context.emit(released(readCursor(state, cursorRow)));
   refund(context, cursorRow, unstarted);
 }

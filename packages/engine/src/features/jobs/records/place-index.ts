@@ -32,11 +32,7 @@ export class PlaceIndex {
   copyCount = 0;
   /** (queue, partition, offset, serial) of the active places: those whose delivery changes a record or is prevented. */
   readonly #active: SortedRows;
-  /** (partition, offset) of the latter. */
-  readonly #withheld: SortedRows;
-  /** (partition, offset, serial) of the jobs that wait for their children. */
-  readonly #suspended: SortedRows;
-  /** The same of the open jobs that have ended a step. */
+  /** (partition, offset, serial) of the open jobs that have ended a step. */
   readonly #stepped: SortedRows;
   /** (queue, serial) of the failed jobs that keep their message. */
   readonly #kept: SortedRows;
@@ -50,19 +46,9 @@ export class PlaceIndex {
     const budget = state.feature(StateBudget);
     this.#state = state;
     this.#active = new SortedRows(4, budget);
-    this.#withheld = new SortedRows(2, budget);
-    this.#suspended = new SortedRows(3, budget);
     this.#stepped = new SortedRows(3, budget);
     this.#kept = new SortedRows(2, budget);
     this.#dormant = new SortedRows(4, budget);
-  }
-
-  get withheldCount(): number {
-    return this.#withheld.count;
-  }
-
-  get suspendedCount(): number {
-    return this.#suspended.count;
   }
 
   /** The serial of the job at an active place, or 0. */
@@ -79,19 +65,7 @@ export class PlaceIndex {
     return row && { queue, partition: row[1]!, offset: row[2]!, serial: row[3]! };
   }
 
-  /** The first offset from a place on whose message must be kept from a group, or Infinity. */
-  withheldFrom({ partition, offset }: JobPlace): number {
-    return this.#withheld.ceiling([partition, offset], 1)?.[1] ?? Infinity;
-  }
-
-  /** The first job of a partition from a place on that waits for its children. */
-  suspendedFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
-    if (this.#suspended.count === 0) return undefined;
-    const row = this.#suspended.ceiling([partition, offset], 1);
-    return row && { queue, partition, offset: row[1]!, serial: row[2]! };
-  }
-
-  /** The same for an open job that has ended a step. */
+  /** The first open job of a partition from a place on that has ended a step. */
   steppedFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
     const row = this.#stepped.ceiling([partition, offset], 1);
     return row && { queue, partition, offset: row[1]!, serial: row[2]! };
@@ -127,7 +101,6 @@ export class PlaceIndex {
   update(old: Job | undefined, job: Job | undefined): void {
     const [before, after] = [activePlaces(old), activePlaces(job)];
     const isAlike =
-      isWithheld(old) === isWithheld(job) &&
       isSuspended(old) === isSuspended(job) &&
       isStepped(old) === isStepped(job) &&
       old?.group === job?.group;
@@ -157,8 +130,7 @@ export class PlaceIndex {
 
   #placeActive(job: Job, { queue, partition, offset }: JobPlace, change: number): void {
     this.#active.toggle([queue, partition, offset, job.serial], change);
-    if (isWithheld(job)) this.#withheld.toggle([partition, offset], change);
-    if (isSuspended(job)) this.#suspended.toggle([partition, offset, job.serial], change);
+    if (isSuspended(job)) this.#state.skips.hold(partition, offset, job.group!, change);
     if (isStepped(job)) this.#stepped.toggle([partition, offset, job.serial], change);
     if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealed, queue, change);
     if (job.group !== undefined) this.#countGroup(queue, job.group, change);

@@ -7,12 +7,12 @@ import { JOB_STATES, isJobId } from '@queen-ts/protocol';
 import { firstKeys } from '../../../state/scans.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import type { State } from '../../../state/state.ts';
-import { CHANGE } from '../../../state/totals/partition-tally.ts';
 import { OrderedTable } from '../../../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../../../tables/page.ts';
 import type { Row } from '../../../tables/page.ts';
 import { addTo } from '../../../tables/sums.ts';
 import { KvState } from '../../kv/state.ts';
+import { SkippedPlaces } from '../cancellation/skipped-places.ts';
 import { addressOf, loggedBytes, sizeInLog } from './data.ts';
 import type { DataAddress } from './data.ts';
 import { decodeChange } from './delta.ts';
@@ -20,7 +20,6 @@ import type { JobChange } from './delta.ts';
 import {
   DATA_SIDES,
   SIDE,
-  decodeTombstone,
   jobIdKey,
   lastNumber,
   placeIn,
@@ -40,17 +39,13 @@ import {
   encodeJob,
   hasFlag,
   hasMessageRow,
-  isCancelledJob,
   isOpenState,
   isPending,
-  sharedPlaces,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 import { recordBytes, reportedBytes } from './size.ts';
 import { SweepIndex } from './sweep-index.ts';
 import { JobTurns } from './turns.ts';
-
-const NO_PLACES: readonly JobPlace[] = [];
 
 export class Jobs {
   /** By serial. A row's deadline is its expiry, or when the leader must act on it. */
@@ -65,8 +60,6 @@ export class Jobs {
   /** By tenant: what its jobs take in memory, and in the log. A job that began as a KV row counts as that row, in memory. */
   readonly bytesByTenant = new Map<string, number>();
   readonly loggedBytes = new Map<string, number>();
-  /** By queue number: its tombstones. */
-  readonly tombstones = new Map<number, number>();
   /** By queue number: the bytes of its `MERGED` rows. */
   readonly mergedBytes = new Map<number, number>();
   /** By group number: its `PROVISIONAL` rows. */
@@ -75,8 +68,6 @@ export class Jobs {
   loggedCount = 0;
   /** What workers have added to open jobs whatever the budget: `RETRY_DELAY` rows, and {@link reportedBytes}. */
   unrefusedBytes = 0;
-  /** The number of `CANCELLATION` rows. */
-  cancellations = 0;
   lastSerial = 0;
   /** No record has been larger since this state was loaded. */
   largestBytes = 0;
@@ -87,11 +78,13 @@ export class Jobs {
   /** The change that the leader emits next, with the new row, so that it need not decode its own effect. */
   planned: (JobChange & { readonly row: Uint8Array | undefined }) | undefined = undefined;
   readonly #recent = new RecentJobs();
+  readonly #skipped: SkippedPlaces;
   readonly #state: State;
   readonly #budget: StateBudget;
 
   constructor(state: State) {
     this.#state = state;
+    this.#skipped = state.feature(SkippedPlaces);
     this.#budget = state.feature(StateBudget);
     this.table = new OrderedTable(this.#budget);
     this.side = new OrderedTable(this.#budget);
@@ -152,11 +145,6 @@ export class Jobs {
     return found?.offset === place.offset ? this.get(found.serial) : undefined;
   }
 
-  /** Whether any message must be kept from a group. */
-  get hasCancelled(): boolean {
-    return this.places.withheldCount + this.tombstones.size + this.cancellations > 0;
-  }
-
   /** The key of a job's first waiter, reader or former place. */
   firstEdge(tenant: string, kind: string, serial: number): Uint8Array | undefined {
     return this.side.count === 0
@@ -194,7 +182,7 @@ export class Jobs {
     this.planned = undefined;
     const serial = (old ?? job)?.serial;
     assert(serial !== undefined, 'a job to change or remove does not exist');
-    this.#countCancelled(old, job);
+    this.#skipped.followRecord(old, job);
     const before = this.#budget.usedBytes;
     if (row === undefined) this.table.delete(serialKey(serial));
     else this.table.set(serialKey(serial), row, dueUs);
@@ -214,7 +202,6 @@ export class Jobs {
 
   setSide({ key, value, dueUs }: EffectOf<'jobSideSet'>): void {
     const [tenant, kind] = splitSideKey(key);
-    if (kind === SIDE.TOMBSTONE) this.#beforeCount(placeIn(key));
     const old = this.side.get(key);
     if (old !== undefined) this.#countSide(tenant, kind, old, -1);
     if (value === undefined) return void this.side.delete(key);
@@ -227,8 +214,7 @@ export class Jobs {
     this.table.load(rows, (row) => {
       const job = decodeJob(lastNumber(row.key), row.value);
       this.#index(undefined, job, this.#budget.usedBytes - sizeOf(row));
-      for (const it of cancelledPlaces(job))
-        this.#state.cancelled.add(it, job.group ?? '', it.offset, 1);
+      this.#skipped.followRecord(undefined, job);
       this.turns.update(undefined, job, row.deadlineUs);
       this.largestBytes = Math.max(this.largestBytes, row.value.length);
     });
@@ -238,33 +224,10 @@ export class Jobs {
     this.side.load(rows, (row) => this.#countSide(...splitSideKey(row.key), row, 1));
   }
 
-  /** Call it before the cancelled jobs of a partition change. */
-  #beforeCount({ partition }: JobPlace): void {
-    const { partitions, totals } = this.#state;
-    const row = partition === 0 ? 0 : partitions.numbers.get(partition);
-    if (row !== 0) totals.beforeChange(row, CHANGE.CURSOR);
-  }
-
-  /** Records and tombstones share the rows of these counts, so their bytes belong to no job. */
-  #countCancelled(old: Job | undefined, job: Job | undefined): void {
-    const [before, after] = [cancelledPlaces(old), cancelledPlaces(job)];
-    if (before === after) return;
-    const kept = sharedPlaces(before, after);
-    const { group = '' } = (old ?? job)!;
-    for (const [places, sign] of [
-      [before, -1],
-      [after, 1],
-    ] as const) {
-      for (const place of places.slice(kept)) {
-        this.#beforeCount(place);
-        this.#state.cancelled.add(place, group, place.offset, sign);
-      }
-    }
-  }
-
   #countSide(tenant: string, kind: string, row: Row, sign: number): void {
     const { key, value } = row;
     addTo(this.bytesByTenant, tenant, sign * sizeOf(row));
+    this.#skipped.followSide(this.side, kind, row, sign);
     if (kind === SIDE.MESSAGE || kind === SIDE.DEPENDENCIES || kind === SIDE.CHILDREN) {
       const job = this.get(lastNumber(key));
       if (job !== undefined) this.lists.tallyOf(job)!.bytes += sign * sizeOf(row);
@@ -279,16 +242,10 @@ export class Jobs {
       this.places.placeDormant(placeIn(key), 1, lastNumber(key, 3), sign);
     else if (kind === SIDE.RETRY_DELAY) this.unrefusedBytes += sign * sizeOf(row);
     else if (kind === SIDE.MERGED) addTo(this.mergedBytes, queueOfMerged(key), sign * sizeOf(row));
-    else if (kind === SIDE.CANCELLATION) this.cancellations += sign;
     else if (kind === SIDE.PROVISIONAL) {
       addTo(this.provisional, lastNumber(key, 1), sign);
       this.places.count(lastNumber(key, 2), sign);
-    } else if (kind === SIDE.TOMBSTONE) {
-      const { group = '', first, last } = decodeTombstone(row);
-      this.#state.cancelled.add(placeIn(key), group, first, sign * (last - first + 1));
-      addTo(this.tombstones, lastNumber(key, 2), sign);
-      this.places.count(lastNumber(key, 2), sign);
-    }
+    } else if (kind === SIDE.TOMBSTONE) this.places.count(lastNumber(key, 2), sign);
   }
 
   #index(old: Job | undefined, job: Job | undefined, bytesBefore: number): void {
@@ -334,10 +291,6 @@ export class Jobs {
     if (!hasMessageRow(job) && !hasFlag(job, JOB_FLAG.DEPENDENT) && job.step === 0) return [];
     return DATA_SIDES.flatMap((kind) => this.side.get(sideKey(job.tenant, kind, job.serial)) ?? []);
   }
-}
-
-function cancelledPlaces(job: Job | undefined): readonly JobPlace[] {
-  return job !== undefined && isCancelledJob(job) ? job.places : NO_PLACES;
 }
 
 function sizeOf({ key, value }: Row): number {

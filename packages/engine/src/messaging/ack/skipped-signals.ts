@@ -1,11 +1,11 @@
-// A cancelled job does not fail. Before an ordered batch is settled, each `failed`, `retry` or `dlq` for such a job is
+// A message that became skipped during its lease does not fail. Before an ordered batch is settled, each `failed`, `retry` or `dlq` for one is
 // replaced by one of three internal statuses, none of which leaves a dead letter or a backoff.
 
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 
 /** No client can send these. */
-export const CANCELLED = {
+export const SKIPPED = {
   /** It is the last message that the ack names. It is given back, and its group then passes it. */
   LAST: 0x80,
   /** Settling goes on after it, but only with the messages that the ack names, because the worker may expect the others again. */
@@ -14,13 +14,13 @@ export const CANCELLED = {
   GIVEN_UP: 0x82,
 } as const;
 
-export function isCancelledStatus(status: number): boolean {
-  return status >= CANCELLED.LAST;
+export function isSkippedStatus(status: number): boolean {
+  return status >= SKIPPED.LAST;
 }
 
-/** The statuses of a command with those of a cursor's cancelled jobs replaced. They are the same object if there are none. */
-export function withCancelledStatuses(
-  { state, jobs }: PlanContext,
+/** The statuses of a command with those of a cursor's skipped messages replaced. They are the same object if there are none. */
+export function withSkippedStatuses(
+  { state }: PlanContext,
   cursorRow: number,
   marks: {
     readonly offsets: readonly number[];
@@ -37,10 +37,10 @@ export function withCancelledStatuses(
   let { statuses } = marks;
   marks.items.forEach((item, i) => {
     const [offset, status] = [marks.offsets[i]!, marks.statuses[item]];
-    if (status === ACK_STATUS.COMPLETED || !jobs.isCancelled(at, offset)) return;
+    if (status === ACK_STATUS.COMPLETED || !state.skips.isSkipped(at, offset)) return;
     if (statuses === marks.statuses) statuses = new Uint8Array(statuses);
-    const earlier = status === ACK_STATUS.DLQ ? CANCELLED.GIVEN_UP : CANCELLED.RETRIED;
-    statuses[item] = offset === last ? CANCELLED.LAST : earlier;
+    const earlier = status === ACK_STATUS.DLQ ? SKIPPED.GIVEN_UP : SKIPPED.RETRIED;
+    statuses[item] = offset === last ? SKIPPED.LAST : earlier;
   });
   return statuses;
 }
