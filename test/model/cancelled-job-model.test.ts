@@ -40,7 +40,11 @@ const STEPS = {
 
 class Run {
   readonly #dice: Dice;
-  readonly #driver = new EngineDriver({ partitionsScannedMax: 100, stepRowsMax: 3 });
+  readonly #driver = new EngineDriver({
+    partitionsScannedMax: 100,
+    stepRowsMax: 3,
+    jobPages: { jobsMax: 2, waitUs: 0 },
+  });
   readonly #log = [];
   readonly #next = Object.fromEntries(GROUPS.map((it) => [it, 0]));
 

@@ -49,7 +49,10 @@ class Run {
 
   constructor(seed: number) {
     this.#dice = new Dice(seed, 1);
-    this.#driver = new EngineDriver({ stepRowsMax: this.#dice.pick([1, 1000]) });
+    this.#driver = new EngineDriver({
+      stepRowsMax: this.#dice.pick([1, 1000]),
+      jobPages: { jobsMax: 1 + (seed % 4), waitUs: (seed % 3) * 1_000_000 },
+    });
     this.#driver.checksRows = false;
     this.#keptMax = this.#dice.pick([0, 0, 3]);
     this.#driver.configure('q', {

@@ -3,8 +3,8 @@
 // slot of a table.
 //
 // hash128 is two HalfSipHash-2-4 with 64-bit output side by side, the first under key words 0-1 and
-// the second under 2-3. Its output is stored, so it may never change. hash32 is HalfSipHash-1-3
-// with 32-bit output under key words 0-1: for tables in memory only.
+// the second under 2-3. hash32 is HalfSipHash-1-3 with 32-bit output under key words 0-1. The outputs of
+// both are stored, so neither may ever change.
 
 /** Four secret words; equal on every node of a cluster where hashes are stored. */
 export type HashKey = Uint32Array;
@@ -87,7 +87,7 @@ export function hash128(
   out[outAt + 3] = w1 ^ w3;
 }
 
-/** Returns a 32-bit hash in [0, 2^32) of bytes [from, toExclusive), for hash tables in memory. */
+/** Returns a 32-bit hash in [0, 2^32) of bytes [from, toExclusive), for hash tables. */
 export function hash32(key: HashKey, bytes: Uint8Array, from: number, toExclusive: number): number {
   const size = toExclusive - from;
   const lastWord = from + (size & ~3);

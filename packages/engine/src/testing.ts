@@ -27,6 +27,7 @@ export { Submitter } from './features/jobs/submit/names.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/records/keys.ts';
 export { decodeChange } from './features/jobs/records/delta.ts';
+export { decodeRun } from './features/jobs/records/plain.ts';
 export { decodeJob, isHeldJob, isOpenState, isSuspended } from './features/jobs/records/record.ts';
 export type { Job } from './features/jobs/records/record.ts';
 export { jobsCommand } from './testing/jobs.ts';

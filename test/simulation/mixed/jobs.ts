@@ -4,6 +4,7 @@ import { readJobsById } from '@queen-ts/engine';
 import {
   decodeJob,
   decodeChange,
+  decodeRun,
   isSuspended,
   jobsCommand,
   lastNumber,
@@ -210,7 +211,25 @@ export class MixedJobs {
       const { old, job } = decodeChange(effect.bytes, (it) => this.#records.get(it));
       // The jobs of other tenants have no record here.
       if (old ?? job) this.#changed((old ?? job)!.serial, job, nowUs);
-    }
+    } else if (effect.kind === 'jobRun') this.#ran(decodeRun(effect.bytes), nowUs);
+    else if (effect.kind === 'jobPage')
+      this.#scene.host.count(effect.taken.length > 0 ? 'jobArchived' : 'jobPageChanged');
+  }
+
+  /** The effect names only the message of a job that starts or completes. */
+  #ran(
+    { group, partition, offset, completion }: ReturnType<typeof decodeRun>,
+    nowUs: number,
+  ): void {
+    const old = [...this.#records.values()].find(({ places }) =>
+      places.some((it) => it.partition === partition && it.offset === offset),
+    );
+    if (old === undefined) return;
+    const change: Partial<Job> = completion
+      ? { state: 'completed', flags: old.flags | completion.flags, result: completion.result }
+      : { state: 'running', attempts: old.attempts + 1, runner: group, startedUs: nowUs };
+    this.#scene.host.count('jobRun');
+    this.#changed(old.serial, { ...old, ...change, updatedUs: nowUs }, nowUs);
   }
 
   #changed(serial: number, job: Job | undefined, nowUs: number): void {

@@ -5,6 +5,8 @@ import type { EngineLimits } from '@queen-ts/engine';
 import type { Dice } from './dice.ts';
 import type { LogProfile } from './profile.ts';
 
+const JOB_PAGES = { jobsMax: 3, waitUs: 400_000 };
+
 /** Each limit is lowered in some seeds. A quarter of the seeds keeps all defaults. */
 export function withSmallLimits(profile: LogProfile, dice: Dice): LogProfile {
   if (dice.chance(0.25)) return profile;
@@ -37,7 +39,7 @@ export function withSmallLimits(profile: LogProfile, dice: Dice): LogProfile {
     ...profile,
     limits: small,
     engineLimits: lowered<EngineLimits>(
-      { ...engineLimits, passes: { ...passes, stepUs, visitsMax } },
+      { ...engineLimits, passes: { ...passes, stepUs, visitsMax }, jobPages: JOB_PAGES },
       {
         checkpointPieceBytesMax: [100, 700],
         commandWorkMax: [30, 60],

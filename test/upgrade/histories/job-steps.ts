@@ -1,6 +1,6 @@
 // Jobs in several states and with their side rows, for a frozen history.
 
-import { jobsCommand, setMode } from '@queen-ts/engine/testing';
+import { ackCommand, jobsCommand, setMode } from '@queen-ts/engine/testing';
 import type { EngineDriver } from '@queen-ts/engine/testing';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { JobStep } from '@queen-ts/protocol';
@@ -127,4 +127,36 @@ function cancelAfterReplay(driver: EngineDriver): void {
     messageId: driver.mintId(),
   });
   plan(driver, { kind: 'changeJob', id: 'again', action: 'cancel' });
+}
+
+/** Leaves pages of several states, with data, a list and an alias. The driver's pages must be small. */
+export function fillArchive(driver: EngineDriver): void {
+  const at = { queue: 'archived', group: 'g' };
+  const items = [
+    { id: 'short', transactionId: 't' },
+    { id: 'long' },
+    { id: 'bare', group: null },
+    { id: 'dead' },
+    { id: 'dependent', dependsOn: ['short'] },
+    { id: 'left-out' },
+  ].map((it) => ({ ...at, ...it }));
+  const settle = (): void => {
+    driver.wait(1);
+    while (driver.engine.nextDeadlineUs() <= driver.nowUs)
+      driver.cycle(() => driver.engine.planDue());
+  };
+  plan(driver, jobsCommand(items, driver.mintId(items.length)));
+  plan(driver, { kind: 'changeJob', id: 'left-out', action: 'cancel' });
+  for (const result of ['1', JSON.stringify('x'.repeat(100)), undefined, 'dlq', '2']) {
+    const [message] = driver.pop({ ...at, batch: 1 }).messages;
+    const status = result === 'dlq' ? result : 'completed';
+    const item = { ...message!, partition: message!.partitionNumber, status } as const;
+    plan(driver, {
+      ...ackCommand([item], { ...at, hashKey: driver.hashKey }),
+      reports: [{ result }],
+    });
+    settle();
+  }
+  settle();
+  plan(driver, jobsCommand([{ ...at, dependsOn: ['long'] }], driver.mintId()));
 }

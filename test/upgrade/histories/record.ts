@@ -12,7 +12,7 @@ import { link } from '../../model/link.ts';
 import { expireMarks, fillEntities } from './entity-steps.ts';
 import { drainFeatures, fillFeatures } from './feature-steps.ts';
 import { formatHistory } from './history-file.ts';
-import { fillJobs } from './job-steps.ts';
+import { fillArchive, fillJobs } from './job-steps.ts';
 import { fillKafkaGroups } from './kafka-group-steps.ts';
 import { compactLane, fillLanes } from './lane-steps.ts';
 import { expireProducers, fillProducers } from './producer-steps.ts';
@@ -20,7 +20,10 @@ import { fillSchedules, pushDelayed } from './schedule-steps.ts';
 import { fillTransactions } from './transaction-steps.ts';
 
 const [name = ''] = process.argv.slice(2);
-const driver = new EngineDriver({ protections: ['jwt', 'tenant-claim'] }, CLUSTER_VERSION_MAX - 1);
+const driver = new EngineDriver(
+  { protections: ['jwt', 'tenant-claim'], jobPages: { jobsMax: 2, waitUs: 2_000_000 } },
+  CLUSTER_VERSION_MAX - 1,
+);
 appendAcrossUpgrade();
 fillQueues();
 sharePartitions();
@@ -54,6 +57,7 @@ linkMessages('linked-before');
 sendDirectly();
 deleteAhead();
 fillJobs(driver);
+fillArchive(driver);
 moveClock(7_200_000_000);
 const frozenAt = driver.entries.at(-1)?.index ?? 0;
 const frozen = driver.engine.freeze();

@@ -14,7 +14,7 @@ import { decodeOldJobMessage, encodeOldJobMessage } from '../migrations/held-mes
 import { decodeMark, encodeMark } from '../state/erasure-marks.ts';
 import { decodeSurvivor, encodeSurvivor, placeKeyOf } from '../state/survivors.ts';
 import { tableKey } from '../tables/table-keys.ts';
-import { decodeJob, decodeJobHead, encodeJob } from './jobs/records/record.ts';
+import { TEXT, decodeJob, encodeJob, hasText } from './jobs/records/record.ts';
 import { Schedules } from './schedules/state.ts';
 import {
   ENVELOPE,
@@ -35,7 +35,8 @@ test('a job', async () => {
   await forAll(JOB, (job) => {
     const row = encodeJob(job);
     expect(decodeJob(job.serial, row)).toEqual(job);
-    expect(decodeJobHead(row)).toEqual({ state: job.state, flags: job.flags });
+    expect(hasText(row, TEXT.ID, job.id)).toBe(Buffer.byteLength(job.id) === job.id.length);
+    expect(hasText(row, TEXT.GROUP, `${job.group ?? ''}x`)).toBe(false);
   });
 });
 

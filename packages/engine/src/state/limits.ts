@@ -109,6 +109,8 @@ export interface EngineLimits {
   readonly stretchShare?: number;
   /** Tests lower what the keys and flows of pools may take, and the flows that a group has in any case. */
   readonly poolRows?: { readonly bytesMax: number; readonly flowsMin: number };
+  /** Tests lower the jobs of a page of the archive, and how long fewer wait for theirs. */
+  readonly jobPages?: { readonly jobsMax: number; readonly waitUs: number };
   /** The size of one Kafka transaction; `KAFKA_TRANSACTION_LIMITS.bytesMax` if absent. */
   readonly kafkaTransactionBytesMax?: number;
   /** Whether a queue that encrypts must go on doing so (`QUEEN_ENCRYPTION_FORBID_OFF`). The leader's value applies. */

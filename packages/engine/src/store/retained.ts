@@ -3,8 +3,8 @@
 import { FAMILY, isLaneSeries, LANE_SERIES_FROM, RECORD_SERIES, ROW } from '@queen-ts/base';
 import type { IsLive } from '@queen-ts/base';
 import { TOPIC_LIMITS } from '@queen-ts/protocol';
-import { lastNumber } from '../features/jobs/records/keys.ts';
-import { decodeJob } from '../features/jobs/records/record.ts';
+import { decodePage } from '../features/jobs/archive/page.ts';
+import type { DataAddress } from '../features/jobs/records/data.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { batchOf, KafkaTransactions } from '../features/kafka-transactions/state.ts';
 import { decodeRow, Timers } from '../features/timers/state.ts';
@@ -84,7 +84,8 @@ export function releasesOf(state: State): (family: number) => number {
 /** The timers, staged batches and data of jobs in the log, at most. */
 function recordCount(state: State): number {
   const staged = state.feature(KafkaTransactions).table;
-  return state.feature(Timers).table.count + staged.count + state.feature(Jobs).loggedCount;
+  const { loggedCount, archive } = state.feature(Jobs);
+  return state.feature(Timers).table.count + staged.count + loggedCount + archive.pages.count;
 }
 
 /** See `Judge.testFor`. */
@@ -216,11 +217,17 @@ function* copyTimers(state: State): Read<Retained['hasTimer']> {
       addresses.set(keyOf(batch.entryIndex, batch.recordStart), 1);
     return true;
   });
-  if (jobs.loggedCount > 0)
-    yield* scanRows(new EngineView(state, state.nowUs), { table: jobs.table }, ({ key, value }) => {
-      for (const { entryIndex, blockStart } of jobs.addressesOf(decodeJob(lastNumber(key), value)))
-        if (entryIndex <= lastIndex) addresses.set(keyOf(entryIndex, blockStart), 1);
-      return true;
-    });
+  const keep = ({ entryIndex, blockStart }: DataAddress): void => {
+    if (entryIndex <= lastIndex) addresses.set(keyOf(entryIndex, blockStart), 1);
+  };
+  let count = 0;
+  for (const job of jobs.loggedCount > 0 ? jobs.rows.jobs() : []) {
+    jobs.addressesOf(job).forEach(keep);
+    if (++count % STEP_ROWS === 0) yield;
+  }
+  yield* scanRows(new EngineView(state, state.nowUs), { table: jobs.archive.pages }, (row) => {
+    keep(decodePage(0, row.value));
+    return true;
+  });
   return (index, start) => addresses.get(keyOf(index, start)) !== undefined;
 }

@@ -8,8 +8,8 @@ import {
   SUSPENDED_US,
 } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
-import { lastNumber, SIDE, sideKey } from '../features/jobs/records/keys.ts';
-import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';
+import { SIDE, sideKey } from '../features/jobs/records/keys.ts';
+import { JOB_FLAG } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { isKafkaOnly } from '../features/kafka-groups/commits.ts';
 import { unreadFrom } from '../inspect/listings/counts.ts';
@@ -211,11 +211,10 @@ function checkParents(
 /** No parent waits any more, and the background work that frees this partition's cursor is due. */
 function isLastResuming({ state }: EngineView, group: GroupState, partition: number): boolean {
   const { tenant, number, jobCount } = group.queue;
-  const { side, table } = state.feature(Jobs);
+  const { side, rows } = state.feature(Jobs);
   if (side.countOf(sideKey(tenant, SIDE.RESUME, number, partition)) === 0) return false;
   if (group.isPopMode) return group.suspendedHandouts === 0;
-  for (const { key, value } of jobCount === 0 ? [] : table.rows()) {
-    const job = decodeJob(lastNumber(key), value);
+  for (const job of jobCount === 0 ? [] : rows.jobs()) {
     if (job.state === 'waiting' && job.flags & JOB_FLAG.SUSPENDED) return false;
   }
   return true;

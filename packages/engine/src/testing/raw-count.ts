@@ -11,7 +11,7 @@ import {
   sideKey,
   splitSideKey,
 } from '../features/jobs/records/keys.ts';
-import { decodeJob, JOB_FLAG } from '../features/jobs/records/record.ts';
+import { JOB_FLAG } from '../features/jobs/records/record.ts';
 import type { JobPlace } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { Reservations } from '../messaging/dead-letters/reservations.ts';
@@ -60,8 +60,9 @@ export class RawCount {
   constructor(state: State, nowUs: number) {
     this.#state = state;
     this.#nowUs = nowUs;
-    for (const { key, value } of state.feature(Jobs).table.rows()) {
-      const { state: jobState, flags, group, places, runner } = decodeJob(lastNumber(key), value);
+    for (const { state: jobState, flags, group, places, runner } of state
+      .feature(Jobs)
+      .rows.jobs()) {
       const isUnacked = (flags & JOB_FLAG.UNACKED) !== 0;
       if (jobState === 'cancelled' || jobState === 'erased' || isUnacked)
         for (const place of places)

@@ -16,6 +16,7 @@ const LOSS_LABELS = {
   timer: 'timer',
   transactionBatch: 'batch of a Kafka transaction',
   jobData: 'data of a job',
+  finishedJobs: 'records of finished jobs',
 } as const;
 
 interface Loss {

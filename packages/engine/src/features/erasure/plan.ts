@@ -24,7 +24,7 @@ import type { QueueState } from '../../state/queue-state.ts';
 type Command = CommandOf<'erase'>;
 type Progress = NonNullable<Command['from']>;
 
-const START: Progress = { after: undefined, removed: undefined, traced: 0 };
+const START: Progress = { after: undefined, removed: undefined, traced: 0, page: undefined };
 
 /** Trace events removed in one step. Each has up to a hundred rows. */
 const TRACES_MAX = 128;
@@ -48,12 +48,13 @@ function step(context: PlanContext, command: Command, from: Progress): Progress 
   let { removed } = from;
   if (removed === undefined) {
     const { after, isDone } = removeTimers(context, command, from.after);
+    const at = { page: from.page ?? 0 };
     const isClear =
       isDone &&
       eraseJobsOfCopies(context, command.queue, command.partition) &&
-      (command.copiesOf !== undefined || eraseJobs(context, command.queue, command.partition));
+      (command.copiesOf !== undefined || eraseJobs(context, command, at));
     removed = isClear ? removePartition(context, command) : undefined;
-    if (removed === undefined) return { ...from, after };
+    if (removed === undefined) return { ...from, after, ...at };
   }
   // Number 0 holds the events that name no partition.
   const partitions = removed === 0 ? command.inTraces : [removed, ...command.inTraces];
@@ -63,7 +64,7 @@ function step(context: PlanContext, command: Command, from: Progress): Progress 
     removeState(context, partitionPrefix(removed), context.limits.stepRowsMax);
   const isDone = traced === partitions.length && !streams.hasState(removed);
   if (isDone) planResultErasure(context, command.queue, command.partition);
-  return isDone ? undefined : { after: undefined, removed, traced };
+  return isDone ? undefined : { ...START, removed, traced };
 }
 
 /** Only a timer's record names its partition, so this reads the records of the whole queue. */

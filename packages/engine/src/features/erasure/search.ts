@@ -21,6 +21,7 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { equalBytes } from '../../tables/bytes.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { queuesWithCopies } from '../jobs/copies.ts';
+import { queuesWithArchived } from '../jobs/queries/archived.ts';
 import { entityRuns } from '../jobs/queries/list.ts';
 import { joined, partitionPrefix, Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
@@ -133,6 +134,9 @@ class Search {
     }
     for (const queue of (yield* entityRuns(this.#view, this.#name, this.#queue)).keys())
       if (this.#isWanted(queue)) this.#partOf(queue);
+    const isOpen = (queue: string): boolean => this.#isWanted(queue) && !this.parts.has(queue);
+    for (const queue of yield* queuesWithArchived(this.#view, this.#name, isOpen))
+      this.#partOf(queue);
   }
 
   /** A result can be all that is left, for example of a cancelled timer. */

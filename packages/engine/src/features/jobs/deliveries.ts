@@ -6,9 +6,11 @@ import type { GroupAt, JobMarks } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { linkToCopy } from './copies.ts';
-import { eachJobIn } from './places.ts';
-import { JOB_FLAG, isSuspended, isWithheld } from './records/record.ts';
-import type { Job } from './records/record.ts';
+import { eachJobIn, placeAt } from './places.ts';
+import type { Placed } from './records/place-index.ts';
+import { completePlainJob, startPlainJob } from './records/plain.ts';
+import { JOB_FLAG, concernsGroup, isWithheld } from './records/record.ts';
+import { Jobs } from './records/state.ts';
 import { completeJob, updateJob } from './records/write.ts';
 import { reopenFailed } from './redelivered.ts';
 
@@ -25,39 +27,63 @@ export function startJobs(
   autoAck: boolean,
 ): JobMarks {
   const { state } = context;
-  const { base } = at.group.queue;
   const marks: Marks = { jobs: [], steps: undefined };
-  for (const range of rangesOf(spans)) {
-    reopenFailed(context, at, ...range);
-    eachJobIn(state, at, range, (job, offset) => {
-      assert(!isWithheld(job), 'a cancelled job is delivered');
-      assert(!isSuspended(job), 'a job that waits for its children is delivered');
-      const started = updateJob(context, job, {
-        state: 'running',
-        flags: job.flags & ~JOB_FLAG.KV_WORKER,
-        attempts: job.attempts + 1,
-        runner: at.group.number,
-        startedUs: (job.step > 0 && job.startedUs) || state.nowUs,
-        error: job.state === 'removed' ? undefined : job.error,
-      });
-      // A queue keeps its copies when its route is removed.
-      if (base.isReader || base.name !== job.queue) linkToCopy(context, started, at);
-      if (autoAck) completeJob(context, started);
-      mark(marks, job, offset);
-    });
+  const { places } = state.feature(Jobs);
+  for (const [from, toExclusive] of rangesOf(spans)) {
+    reopenFailed(context, at, from, toExclusive);
+    for (let offset = from; offset < toExclusive;) {
+      const place = places.activeFrom(placeAt(state, at.row, offset));
+      if (place === undefined || place.offset >= toExclusive) break;
+      const step = startJob(context, at, place, autoAck);
+      if (step !== undefined) mark(marks, step, place.offset);
+      offset = place.offset + 1;
+    }
   }
   return marks;
+}
+
+/** Returns the step that the job is at, or undefined if its message is no job for this group. */
+function startJob(
+  context: PlanContext,
+  at: GroupAt,
+  place: Placed,
+  autoAck: boolean,
+): number | undefined {
+  const { state } = context;
+  const { group } = at;
+  const jobs = state.feature(Jobs);
+  if (startPlainJob(context, group, place)) {
+    if (autoAck && !completePlainJob(context, group, place))
+      completeJob(context, jobs.get(place.serial)!);
+    return 0;
+  }
+  const job = jobs.get(place.serial)!;
+  if (!concernsGroup(job, group)) return undefined;
+  assert(!isWithheld(job), 'a cancelled job is delivered');
+  const started = updateJob(context, job, {
+    state: 'running',
+    flags: job.flags & ~JOB_FLAG.KV_WORKER,
+    attempts: job.attempts + 1,
+    runner: group.number,
+    startedUs: (job.step > 0 && job.startedUs) || state.nowUs,
+    error: job.state === 'removed' ? undefined : job.error,
+  });
+  // A queue keeps its copies when its route is removed.
+  const { base } = group.queue;
+  if (base.isReader || base.name !== job.queue) linkToCopy(context, started, at);
+  if (autoAck) completeJob(context, started);
+  return job.step;
 }
 
 /** See `JobEvents.marksOf`. */
 export function marksOf(state: State, at: GroupAt, spans: readonly BlockSpan[]): JobMarks {
   const marks: Marks = { jobs: [], steps: undefined };
   for (const range of rangesOf(spans))
-    eachJobIn(state, at, range, (job, offset) => mark(marks, job, offset));
+    eachJobIn(state, at, range, (job, offset) => mark(marks, job.step, offset));
   return marks;
 }
 
-function mark(marks: Marks, { step }: Job, offset: number): void {
+function mark(marks: Marks, step: number, offset: number): void {
   const { jobs } = marks;
   if (jobs.at(-1) === offset) jobs[jobs.length - 1] = offset + 1;
   else jobs.push(offset, offset + 1);

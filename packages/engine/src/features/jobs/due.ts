@@ -21,18 +21,10 @@ import { advanceParent } from './pipelines/advance.ts';
 import { stepResume } from './pipelines/suspension.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
-import { isAwaited, isUnsettled, rowNamed } from './places.ts';
+import { isAwaited, isYetToBePassed, rowNamed } from './places.ts';
 import { reviewProvisional, stepCursors } from './cancellation/provisional-cursors.ts';
-import {
-  JOB_FLAG,
-  awaitsResult,
-  decodeJob,
-  hasFlag,
-  isHeldJob,
-  isOpenState,
-  isSuspended,
-  isWithheld,
-} from './records/record.ts';
+import { phaseOf } from './records/phases.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isWithheld } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { resumeSweep } from './sweep.ts';
@@ -105,18 +97,19 @@ export const JOB_UPKEEP: readonly BackgroundWork[] = [
     turns: (key) => byQueue(key) + (WITH_TURNS.has(key[byTenant(key)]!) ? WIDE : 0),
     plan: planSide,
   }),
-  dueRows({
+  {
     job: JOB,
-    table: (state) => state.feature(Jobs).table,
-    turns: null,
-    plan(context, { key, value }) {
-      const jobs = context.state.feature(Jobs);
-      const job = decodeJob(lastNumber(key), value);
-      // A `PARKED` job has no deadline in this table, and may be due before this one.
-      const first = isHeldJob(job) && mayStore(context) ? jobs.turns.firstOfQueue(job) : job.serial;
-      planRecord(context, first === job.serial ? job : jobs.get(first)!);
+    nextUs: (state) => state.feature(Jobs).rows.nextDeadlineUs,
+    planItem(context) {
+      const { rows, turns } = context.state.feature(Jobs);
+      if (rows.nextDeadlineUs > context.state.nowUs) return 'idle';
+      const job = rows.nextDue;
+      // A `PARKED` job has no deadline in its row, and may be due before this one.
+      const first = isHeldJob(job) && mayStore(context) ? turns.firstOfQueue(job) : job.serial;
+      planRecord(context, rows.get(rows.rowOf(first)));
+      return 'planned';
     },
-  }),
+  },
 ];
 
 function planSide(context: PlanContext, row: Row, tenant: string): void {
@@ -143,12 +136,18 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
 
 function planRecord(context: PlanContext, job: Job): void {
   if (setsAside(context, job)) return;
-  if (isHeldJob(job)) releaseInOrder(context, job);
-  else if (isSuspended(job)) advanceParent(context, job);
-  else if (hasStaleLinks(job)) unlinkDependencies(context, job);
-  else if (awaitsResult(job)) giveUpResult(context, job);
-  else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
-  else expire(context, job);
+  switch (phaseOf(job)) {
+    case 'held':
+      return releaseInOrder(context, job);
+    case 'suspended':
+      return advanceParent(context, job);
+    case 'acked':
+      return giveUpResult(context, job);
+    case 'finished':
+      return hasStaleLinks(job) ? void unlinkDependencies(context, job) : expire(context, job);
+    default:
+      return job.places.length > 0 ? reviewOpen(context, job) : expire(context, job);
+  }
 }
 
 /** Puts a job off if planning it has failed before. */
@@ -205,10 +204,6 @@ function expire(context: PlanContext, job: Job): void {
   if (edge !== undefined || (isWithheld(job) && isYetToBePassed(state, job)))
     storeJob(context, job, job, recheckUs(state, job));
   else removeJob(context, job.blockers > 0 ? unlinkDependencies(context, job) : job);
-}
-
-function isYetToBePassed(state: State, job: Job): boolean {
-  return hasFlag(job, JOB_FLAG.UNACKED) ? isUnsettled(state, job) : isAwaited(state, job, Infinity);
 }
 
 /** An open job outlasts its ttl, unless the groups that have come have all left it out. */

@@ -7,6 +7,7 @@ import type {
   BlockSpan,
   CursorPutEffect,
   Effect,
+  JobReport,
   Refused,
   SettleCommand,
 } from '@queen-ts/protocol';
@@ -53,7 +54,8 @@ import {
   priorityOfJob,
 } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
-import { wasSecretJob } from './redelivered.ts';
+import { completePlainJob } from './records/plain.ts';
+import { unarchiveSkipped, wasSecretJob } from './redelivered.ts';
 import { delayedOffsetOf, noteRetryDelay } from './cancellation/retry-delays.ts';
 import { fitError, fitProgress } from './records/room.ts';
 import { hasCipher, isSecretJob } from './records/secrets.ts';
@@ -81,6 +83,8 @@ import { refuseReports } from './refuse-reports.ts';
 
 const HIDDEN_ERROR = "The error is encrypted: see the job's record";
 const DROPPED_ERROR = 'The error is not stored: its job is encrypted, and has ended or moved';
+
+type Report = JobReport | null | undefined;
 
 export class JobTracker implements JobEvents {
   readonly #context: PlanContext;
@@ -265,10 +269,8 @@ export class JobTracker implements JobEvents {
     const next = cursors.next.get(cursorRow);
     marks.items.forEach((item, i) => {
       const offset = marks.offsets[i]!;
-      const job =
-        isCompleted(item) && offset >= from && offset < next ? this.#jobAt(at, offset) : undefined;
-      const report = command.reports?.[item];
-      if (isOpenState(job?.state)) completeJob(this.#context, job!, report, named);
+      if (isCompleted(item) && offset >= from && offset < next)
+        this.#complete(at, offset, command.reports?.[item], named);
     });
     this.#sweep(at, 'conflated', [from, Math.min(heldFrom, next)]);
     this.#sweep(at, 'acked', [Math.max(from, heldFrom), Math.min(next, heldTo || next)], overtaken);
@@ -300,25 +302,47 @@ export class JobTracker implements JobEvents {
       resultDueUs: named && nowUs + RESULT_GRACE_US,
     };
     for (let offset = from; named?.reports && offset < toExclusive; offset += 1) {
-      const [job, report] = [this.#jobAt(at, offset), named.reports[named.first + offset - from]];
-      if (report && isOpenState(job?.state)) completeJob(this.#context, job!, report, acked);
+      const report = named.reports[named.first + offset - from];
+      if (report) this.#complete(at, offset, report, acked);
     }
     this.#sweep(at, 'acked', [Math.max(from, partitions.logStart.get(at.row)), toExclusive], acked);
   }
 
   settlingHandout(row: number, command: AckReports, item: number): number {
     const { handouts } = this.#state;
-    const job = this.#jobAt(this.#ownerOf(handouts.cursorOf(row)), handouts.offset.get(row));
-    const status = command.statuses[item]!;
+    const [at, offset] = [this.#ownerOf(handouts.cursorOf(row)), handouts.offset.get(row)];
+    const [status, report] = [command.statuses[item]!, command.reports?.[item]];
+    const acked = {
+      acker: handouts.attempt.get(row) || undefined,
+      resultDueUs: this.#state.nowUs + RESULT_GRACE_US,
+    };
+    if (status === ACK_STATUS.COMPLETED && this.#completePlain(at, offset, report, acked))
+      return status;
+    const job = this.#jobAt(at, offset);
     if (job?.state === 'completed') clearFlag(this.#context, job, JOB_FLAG.UNACKED);
     if (isWithheld(job)) return ACK_STATUS.COMPLETED;
     if (status !== ACK_STATUS.COMPLETED) this.#noteSignal(job, command, item);
-    else if (isOpenState(job?.state))
-      completeJob(this.#context, job!, command.reports?.[item], {
-        acker: handouts.attempt.get(row) || undefined,
-        resultDueUs: this.#state.nowUs + RESULT_GRACE_US,
-      });
+    else if (isOpenState(job?.state)) completeJob(this.#context, job!, report, acked);
     return status;
+  }
+
+  /** Completes the job at an offset, if the group has an open one there. */
+  #complete(at: GroupAt, offset: number, report: Report, acked: Acked): void {
+    if (this.#completePlain(at, offset, report, acked)) return;
+    const job = this.#jobAt(at, offset);
+    if (isOpenState(job?.state)) completeJob(this.#context, job!, report, acked);
+  }
+
+  #completePlain({ group, row }: GroupAt, offset: number, report: Report, acked: Acked): boolean {
+    const { queue, partition } = placeAt(this.#state, row, offset);
+    const serial = this.#jobs.places.serialAt({ queue, partition, offset });
+    return completePlainJob(
+      this.#context,
+      group,
+      { queue, partition, offset, serial },
+      report,
+      acked,
+    );
   }
 
   publicErrors({ cursorRow, command: { errors }, marks }: AckedBatch): AckReports['errors'] {
@@ -523,7 +547,8 @@ export class JobTracker implements JobEvents {
     const state = this.#state;
     const row = state.partitions.numbers.get(partition);
     const origin = placeAt(state, row, offset);
-    const job = this.#jobs.at(origin);
+    const job =
+      this.#jobs.at(origin) ?? (isCopied ? unarchiveSkipped(this.#context, origin) : undefined);
     const { group } = reader.routing!.route!;
     if (job === undefined) return isCopied && mayBeCancelled(state, origin) ? origin : 0;
     if (group !== undefined && !isJobFor(job, group)) return isCopied ? origin : 0;

@@ -6,16 +6,21 @@ import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import { JobLimits } from '../../state/job-limits.ts';
 import type { State } from '../../state/state.ts';
+import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
+import { decodePage } from './archive/page.ts';
+import { ARCHIVE_PASSES } from './archive/pass.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { planRetryJob } from './dependencies/repair.ts';
 import { planStep } from './pipelines/step.ts';
 import { JOB_UPKEEP } from './due.ts';
-import { KEEP_FINISHED, planRemoveJobs } from './finished.ts';
-import { lastNumber } from './records/keys.ts';
-import { decodeJob } from './records/record.ts';
+import { KEEP_FINISHED, PAGE_EXPIRY, planRemoveJobs } from './finished.ts';
+import { pageCountOf, pagesOf } from './records/checkpoint.ts';
+import { WIDE, lastNumber } from './records/keys.ts';
+import { applyRun } from './records/plain.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
 import { Jobs } from './records/state.ts';
+import { hasArchive } from './records/write.ts';
 
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {
@@ -36,16 +41,17 @@ export const JOBS: EngineFeature = {
       apply: (state, effect) => state.feature(Jobs).applyChange(effect),
       livePayload: null,
     },
+    jobRun: { apply: (state, { bytes }) => applyRun(state, bytes), livePayload: null },
+    jobPage: { apply: (state, effect) => state.feature(Jobs).applyPage(effect), livePayload: null },
     jobData: {
       apply: () => undefined,
-      livePayload(state, { serial, recordStart: from, recordSize }, entryIndex) {
+      livePayload(state, { serial, recordStart: from, recordSize, page }, entryIndex) {
         const jobs = state.feature(Jobs);
-        const job = jobs.get(serial);
-        const isLive =
-          job &&
-          jobs
-            .addressesOf(job)
-            .some((it) => it.entryIndex === entryIndex && it.blockStart === from);
+        const job = jobs.inMemory(serial);
+        const addresses = job ? jobs.addressesOf(job) : [jobs.archive.page(page ?? 0)];
+        const isLive = addresses.some(
+          (it) => it?.entryIndex === entryIndex && it.blockStart === from,
+        );
         return isLive ? [{ from, toExclusive: from + recordSize }] : [];
       },
     },
@@ -54,7 +60,10 @@ export const JOBS: EngineFeature = {
       livePayload: null,
     },
     jobSerial: {
-      apply: (state, { serial }) => void (state.feature(Jobs).lastSerial = serial),
+      apply(state, { serial, page = 0 }) {
+        state.feature(Jobs).lastSerial = serial;
+        state.feature(Jobs).archive.lastNumber = page;
+      },
       livePayload: null,
     },
     jobRows: { apply: (state, { rows }) => state.feature(Jobs).load(rows), livePayload: null },
@@ -62,14 +71,20 @@ export const JOBS: EngineFeature = {
       apply: (state, { rows }) => state.feature(Jobs).loadSide(rows),
       livePayload: null,
     },
+    jobArchiveRows: {
+      apply: (state, effect) => state.feature(Jobs).archive.load(effect),
+      livePayload: null,
+    },
   },
   checkpoint,
   dump,
   digest(state) {
-    const { table, side } = state.feature(Jobs);
-    return table.usedBytes + side.usedBytes;
+    const { rows, side, archive, versionedBytes } = state.feature(Jobs);
+    const rowBytes = versionedBytes + rows.count * (ROW_OVERHEAD_BYTES + WIDE);
+    return rowBytes + side.usedBytes + archive.pages.usedBytes;
   },
-  background: [...JOB_UPKEEP, KEEP_FINISHED],
+  entryEnded: (state) => state.feature(Jobs).compact(),
+  background: [...JOB_UPKEEP, KEEP_FINISHED, ARCHIVE_PASSES, PAGE_EXPIRY],
   data: {
     stateBytes: (state, tenant) => state.feature(Jobs).bytesByTenant.get(tenant),
     otherBytes: (state, tenant) => state.feature(Jobs).loggedBytes.get(tenant),
@@ -83,28 +98,37 @@ export const JOBS: EngineFeature = {
 };
 
 function checkpoint(state: State): FrozenEffects {
-  const { table, side, lastSerial: serial } = state.feature(Jobs);
-  const records = frozenRows(
-    table,
-    (rows) => ({ kind: 'jobRows', rows }),
-    serial === 0 ? [] : [{ kind: 'jobSerial', serial }],
-  );
-  const others = frozenRows(side, (rows) => ({ kind: 'jobSideRows', rows }));
-  return {
-    length: records.length + others.length,
+  const { rows, side, archive, lastSerial: serial } = state.feature(Jobs);
+  const [frozen, isSorted] = [rows.freeze(), !hasArchive(state)];
+  const size = { count: rows.count, pageCount: pageCountOf(rows) };
+  const records: FrozenEffects = {
+    length: size.pageCount,
     *[Symbol.iterator]() {
-      yield* records;
-      yield* others;
+      for (const page of pagesOf(frozen, size, isSorted)) yield { kind: 'jobRows', rows: page };
     },
-    release() {
-      records.release?.();
-      others.release?.();
+    release: () => frozen.release(),
+  };
+  const tables = { hashes: archive.hashes.table, filters: archive.filters, pages: archive.pages };
+  const parts: FrozenEffects[] = [
+    serial === 0 ? [] : [{ kind: 'jobSerial', serial, page: archive.lastNumber || undefined }],
+    records,
+    frozenRows(side, (page) => ({ kind: 'jobSideRows', rows: page })),
+    ...(['hashes', 'filters', 'pages'] as const).map((table) =>
+      frozenRows(tables[table], (page) => ({ kind: 'jobArchiveRows', table, rows: page })),
+    ),
+  ];
+  return {
+    length: parts.reduce((sum, { length }) => sum + length, 0),
+    *[Symbol.iterator]() {
+      for (const part of parts) yield* part;
     },
+    release: () => parts.forEach((it) => it.release?.()),
   };
 }
 
 function* dump(state: State): Generator<string> {
-  const { table, side, lastSerial, bytesByTenant, lists } = state.feature(Jobs);
+  const jobs = state.feature(Jobs);
+  const { rows, side, archive, lastSerial, bytesByTenant, lists } = jobs;
   if (lastSerial === 0) return;
   yield `next job after ${lastSerial}, counts ${lists.counts.join()}`;
   yield* Array.from(
@@ -117,7 +141,10 @@ function* dump(state: State): Generator<string> {
     if (/^(submitter|step|parent|parentStep)$/.test(name) && it === 0) return undefined;
     return it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
   };
-  for (const { key, value, deadlineUs } of table.rows())
-    yield `job ${JSON.stringify(decodeJob(lastNumber(key), value), readable)} ${deadlineUs}`;
+  for (const job of [...rows.jobs()].toSorted((a, b) => a.serial - b.serial))
+    yield `job ${JSON.stringify(job, readable)} ${jobs.deadlineOf(job)}`;
+  for (const { key, value, deadlineUs } of archive.pages.rows())
+    yield `job page ${JSON.stringify(decodePage(lastNumber(key), value), readable)} ${deadlineUs}`;
+  for (const [hash, page] of archive.hashes.entries()) yield `job hash ${hash} in page ${page}`;
   for (const row of side.rows()) yield `job side row ${JSON.stringify(row, readable)}`;
 }

@@ -7,9 +7,8 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { serialKey } from './records/keys.ts';
 import type { Job, JobPlace } from './records/record.ts';
-import { concernsGroup, isJobFor } from './records/record.ts';
+import { JOB_FLAG, concernsGroup, hasFlag, isJobFor } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 
 /** A delivery writes a record up to three times: to open it again, to start it and to complete it. */
@@ -91,6 +90,11 @@ export function isUnsettled(state: State, job: Job): boolean {
   });
 }
 
+/** Whether a group has yet to pass the message of a job that is kept from it. */
+export function isYetToBePassed(state: State, job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.UNACKED) ? isUnsettled(state, job) : isAwaited(state, job, Infinity);
+}
+
 /** See `JobEvents.fittingEnd`. */
 export function fittingEnd(
   state: State,
@@ -110,7 +114,8 @@ export function fittingEnd(
     const next =
       open !== undefined && open.offset <= (dormant?.offset ?? Infinity) ? open : dormant;
     if (next === undefined || next.offset >= toExclusive) return toExclusive;
-    const size = jobs.table.get(serialKey(next.serial))?.value.length ?? 0;
+    const jobRow = jobs.rows.rowOf(next.serial);
+    const size = jobRow && jobs.rows.sizeOf(jobRow);
     room.bytes -= DELIVERY_WRITES * (WRITE_BYTES + size);
     offset = next.offset + 1;
     if (room.bytes <= 0) return offset;

@@ -15,8 +15,9 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { placeAt } from './places.ts';
 import { hasFailedWithOther } from './records/record.ts';
+import type { Job, JobPlace } from './records/record.ts';
 import { Jobs } from './records/state.ts';
-import { updateJob } from './records/write.ts';
+import { storeJob, updateJob } from './records/write.ts';
 
 /** Opens the jobs of a delivered range again that this group has failed. */
 export function reopenFailed(
@@ -32,6 +33,7 @@ export function reopenFailed(
     const found = jobs.places.dormantFrom(start);
     if (found === undefined || found.offset >= toExclusive) return;
     next = found.offset + 1;
+    if (jobs.stateOf(found.serial) === 'removed') unarchiveSkipped(context, found);
     if (jobs.stateOf(found.serial) !== 'failed') continue;
     const job = jobs.get(found.serial)!;
     // Only a retry runs its children again, and its next step must not run without them.
@@ -44,6 +46,17 @@ export function reopenFailed(
     )
       updateJob(context, job, { state: 'waiting', letter: 0 });
   }
+}
+
+/** Brings the job of a skipped message back from the archive, because that message is used after all. */
+export function unarchiveSkipped(context: PlanContext, place: JobPlace): Job | undefined {
+  const jobs = context.state.feature(Jobs);
+  const job = jobs.dormantAt(place);
+  const isCurrent = (it: JobPlace): boolean =>
+    it.partition === place.partition && it.offset === place.offset;
+  return job?.state === 'removed' && job.places.some(isCurrent) && !jobs.inMemory(job.serial)
+    ? storeJob(context, job, job)
+    : undefined;
 }
 
 /** Whether a message of an encrypted queue was a job of the group. It reads the message, because no record may be left. */

@@ -9,6 +9,7 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { BEYOND, SIDE, lastNumber, sideKey } from './records/keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
+import { completePlainJob } from './records/plain.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState } from './records/record.ts';
 import { decodeSweep } from './records/sweep-index.ts';
@@ -82,7 +83,8 @@ function advance(
 ): Uint8Array | undefined {
   const { state } = context;
   const jobs = state.feature(Jobs);
-  const { toExclusive } = sweep;
+  const { toExclusive, cause, group = '' } = sweep;
+  const acker = cause === 'acked' && state.queues.get(sweep.from.queue)?.groupByName(group);
   for (let { from } = sweep; ;) {
     const found = jobs.places.activeFrom(from, toExclusive === undefined ? 'queue' : 'partition');
     if (found === undefined || found.offset >= (toExclusive ?? Infinity)) return undefined;
@@ -92,7 +94,8 @@ function advance(
     // Judging a job visits the groups of its queue.
     swept.count += 1 + ((state.queues.get(place.queue)?.groups.length ?? 0) >> 5);
     chargeWork(state, 1);
-    visit(context, sweep, jobs.get(serial)!, place);
+    if (!(acker && completePlainJob(context, acker, found, undefined, sweep)))
+      visit(context, sweep, jobs.get(serial)!, place);
     from = { ...place, offset: place.offset + 1 };
   }
 }

@@ -75,6 +75,7 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
     step: orZero(UINT),
     parent: orZero(uint(50)),
     parentStep: UINT,
+    alias: maybe(fc.tuple(UINT, UINT)),
   },
   (job) => (job.parent === 0 ? { ...job, parentStep: 0 } : job),
 );

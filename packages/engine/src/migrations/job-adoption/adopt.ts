@@ -21,7 +21,6 @@ import { KV_HEADER_BYTES, KvState, kvRowOf } from '../../features/kv/state.ts';
 import { linkToCopy } from '../../features/jobs/copies.ts';
 import { searchPlaces } from './find-places.ts';
 import type { Searched } from './find-places.ts';
-import { numbersKey } from '../../features/jobs/records/keys.ts';
 import { isAwaited, placeAt, rowNamed } from '../../features/jobs/places.ts';
 import { JOB_FLAG, isJobFor, isOpenState, newJob } from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
@@ -135,14 +134,9 @@ function adoptJob(context: PlanContext, described: Job, expiresUs = Infinity): J
   const key = tableKey(described.tenant, JOBS_NAMESPACE, described.id);
   if (state.feature(KvState).table.get(key) !== undefined) context.emit({ kind: 'kvDelete', key });
   let serial = described.submittedUs;
-  for (
-    let left = KV_LIMITS.transaction.ops;
-    left > 0 && jobs.table.get(numbersKey(serial));
-    left -= 1
-  )
-    serial += 1;
+  for (let left = KV_LIMITS.transaction.ops; left > 0 && jobs.get(serial); left -= 1) serial += 1;
   // A serial is never used twice, and only one from before the upgrade is known to be unused.
-  if (described.updatedUs === state.nowUs || jobs.table.get(numbersKey(serial)))
+  if (described.updatedUs === state.nowUs || jobs.get(serial))
     serial = Math.max(serial, jobs.lastSerial + 1);
   let job = {
     ...described,

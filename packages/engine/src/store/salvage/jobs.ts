@@ -2,14 +2,16 @@
 
 import { encodeUtf8, FAMILY } from '@queen-ts/base';
 import type { Effect } from '@queen-ts/protocol';
+import { PAGE_PERIOD } from '../../features/jobs/archive/hash-index.ts';
+import { decodePage } from '../../features/jobs/archive/page.ts';
+import { pageRemoval } from '../../features/jobs/archive/pages.ts';
 import { addressOf } from '../../features/jobs/records/data.ts';
 import { encodeChange } from '../../features/jobs/records/delta.ts';
 import { DATA_SIDES, SIDE, lastNumber, sideKey } from '../../features/jobs/records/keys.ts';
-import { DATA_FIELDS, JOB_FLAG, decodeJob } from '../../features/jobs/records/record.ts';
+import { DATA_FIELDS, JOB_FLAG, jobExpiryUs } from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
 import { plainError } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
-import { jobExpiryUs } from '../../features/jobs/records/write.ts';
 import type { Survey } from './survey.ts';
 
 /** It names no job, so reading the results of the dependencies fails. */
@@ -19,13 +21,14 @@ const lossOf = (what: string): Uint8Array =>
   plainError(`its ${what} was lost with damaged storage`);
 
 export function* lostJobData(survey: Survey): Generator<Effect> {
-  const { table, side, loggedCount } = survey.state.feature(Jobs);
+  const jobs = survey.state.feature(Jobs);
+  const { rows, side, loggedCount } = jobs;
   const isLost = (stored: Uint8Array | undefined): boolean => {
     const address = addressOf(stored);
     return address !== undefined && survey.isLost(FAMILY.TIMERS, address);
   };
-  for (const { key, value, deadlineUs } of loggedCount === 0 ? [] : table.rows()) {
-    const old = decodeJob(lastNumber(key), value);
+  yield* lostPages(survey);
+  for (const old of loggedCount === 0 ? [] : rows.jobs()) {
     const { tenant, queue, id, serial } = old;
     const fields = DATA_FIELDS.filter((it) => isLost(old[it]));
     const sides = DATA_SIDES.filter((it) => isLost(side.get(sideKey(tenant, it, serial))?.value));
@@ -34,6 +37,7 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
     if (old.step > 0 && fields.includes('extra')) sides.push(SIDE.CHILDREN);
     survey.note({ kind: 'jobData', tenant, queue, name: id, offset: null, count: 1 });
     let job: Job = { ...old, ...Object.fromEntries(fields.map((it) => [it, undefined])) };
+    const deadlineUs = jobs.deadlineOf(old);
     let dueUs = deadlineUs === Infinity ? undefined : deadlineUs;
     if (fields.includes('error')) job = { ...job, error: lossOf('error') };
     if (fields.includes('result') && job.state === 'completed')
@@ -71,5 +75,20 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
         dueUs: undefined,
       };
     }
+  }
+}
+
+/** The records of a lost page are gone with their ids, so only the hash index knows its entries. */
+function* lostPages(survey: Survey): Generator<Effect> {
+  const { pages, hashes } = survey.state.feature(Jobs).archive;
+  const lost = Array.from(pages.rows(), (it) => decodePage(lastNumber(it.key), it.value)).filter(
+    (it) => survey.isLost(FAMILY.TIMERS, it),
+  );
+  const entries = new Map(lost.map(({ number }) => [number % PAGE_PERIOD, [] as number[]]));
+  for (const [hash, page] of lost.length > 0 ? hashes.entries() : []) entries.get(page)?.push(hash);
+  for (const page of lost) {
+    const { tenant, queue, state, count, number } = page;
+    survey.note({ kind: 'finishedJobs', tenant, queue, name: state, offset: null, count });
+    yield pageRemoval(page, entries.get(number % PAGE_PERIOD)!);
   }
 }

@@ -7,10 +7,17 @@ import type { State } from '../../state/state.ts';
 
 /** Consecutive messages of a partition, consecutive records of a Kafka partition, or one other stored item. */
 export interface Loss {
-  readonly kind: 'messages' | 'records' | 'deadLetter' | 'timer' | 'transactionBatch' | 'jobData';
+  readonly kind:
+    | 'messages'
+    | 'records'
+    | 'deadLetter'
+    | 'timer'
+    | 'transactionBatch'
+    | 'jobData'
+    | 'finishedJobs';
   readonly tenant: string;
   readonly queue: string | null;
-  /** The partition, the number of the Kafka partition, the timer's key, the transactional id, or the job's id. */
+  /** The partition, the number of the Kafka partition, the timer's key, the transactional id, the job's id, or the state of finished jobs. */
   readonly name: string;
   readonly offset: number | null;
   count: number;

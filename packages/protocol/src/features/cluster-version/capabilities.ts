@@ -111,6 +111,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   followUpDelays: 8,
   poolMemory: 8,
   deepRepairs: 8,
+  jobArchive: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

@@ -41,6 +41,8 @@ const ERASE_OUTCOME = storedRecord('erase', {
       removed: field.optional(field.uint),
       /** How many partition numbers have no traces left. */
       traced: field.uint,
+      /** The number of the next page of finished jobs to search. */
+      page: field.optional(field.uint),
     }),
   ),
 });

@@ -97,7 +97,7 @@ const CHANGE: FeatureCommandTraits<ChangeJobCommand, RecordOf<typeof CHANGE_OUTC
   payloadBytes: ({ result }) => result?.length ?? 0,
 };
 
-/** Where a removal goes on: the position of a state, and a serial. It keeps its time and its counts. */
+/** Where a removal goes on: the position of a state and a serial, or after the states a page. It keeps its time and its counts. */
 const REMOVAL_STEP = field.struct({
   position: field.uint,
   serial: field.uint,
@@ -178,15 +178,31 @@ export const JOBS = {
     storedRecord('jobSideSet', ROW),
     // A new record, what has changed in one, or its removal.
     bytesRecord('jobChange', 1),
-    // Data in this entry's payload. It is kept while a row of that job has its address.
-    storedRecord('jobData', {
-      serial: field.uint,
-      recordStart: field.uint,
-      recordSize: field.uint,
+    // The start or the completion of a plain job, by its message.
+    bytesRecord('jobRun', 2),
+    // Data in this entry's payload. It is kept while a row of that job, or that page, has its address.
+    storedRecord(
+      'jobData',
+      { serial: field.uint, recordStart: field.uint, recordSize: field.uint },
+      { page: field.uint },
+    ),
+    // The row of a page of the archive, a new filter, its entries in the hash index, and the jobs that leave memory.
+    storedRecord('jobPage', {
+      number: field.uint,
+      value: ROW.value,
+      dueUs: ROW.dueUs,
+      filter: field.optional(field.bytes),
+      added: field.list(field.uint),
+      removed: field.list(field.uint),
+      taken: field.list(field.uint),
     }),
-    // Only checkpoints have these: the highest serial so far, and a page of each table.
-    storedRecord('jobSerial', { serial: field.uint }),
+    // Only checkpoints have these: the highest serial and page number so far, and some rows of each table.
+    storedRecord('jobSerial', { serial: field.uint }, { page: field.uint }),
     storedRecord('jobRows', { rows: field.bytes }),
     storedRecord('jobSideRows', { rows: field.bytes }),
+    storedRecord('jobArchiveRows', {
+      table: field.oneOf('hashes', 'filters', 'pages'),
+      rows: field.bytes,
+    }),
   ],
 } as const satisfies ProtocolFeature;

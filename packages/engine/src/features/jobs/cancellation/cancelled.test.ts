@@ -41,10 +41,10 @@ test('the repair of a conflating group takes the message that a pop would delive
 test('adjacent cancelled jobs leave one row, which goes with their messages', () => {
   const { driver, cancel, pass, pop } = start();
   const { state } = driver.replica;
-  const { table, side } = state.feature(Jobs);
+  const { lists, side } = state.feature(Jobs);
   cancel(500, () => 'g');
   for (const seconds of [2, 200_000]) pass(seconds);
-  expect([table.count, side.count, pop()]).toEqual([0, 1, []]);
+  expect([lists.tenants.size, side.count, pop()]).toEqual([0, 1, []]);
   expect(dump(restoredFrom(driver))).toEqual(dump(driver.replica));
   driver.plan({ kind: 'purgeQueue', queue: 'q' });
   pass(86_401);

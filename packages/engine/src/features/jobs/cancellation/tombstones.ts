@@ -126,7 +126,7 @@ export function reviewTombstone(context: PlanContext, { key, value }: Row): void
 }
 
 /** A dead letter outlasts its message, and may be replayed. */
-function mayReturn(state: State, place: JobPlace): boolean {
+export function mayReturn(state: State, place: JobPlace): boolean {
   const row = retainedRow(state, { ...place, offset: Infinity });
   return row !== 0 && (retainedRow(state, place) !== 0 || state.deadLetters.newestOf(row) !== 0);
 }

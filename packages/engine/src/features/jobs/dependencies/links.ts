@@ -20,7 +20,7 @@ import {
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { setSide, storeJob, updateJob } from '../records/write.ts';
+import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -56,7 +56,7 @@ export function withDependencies(
   const flags = job.flags | JOB_FLAG.DEPENDENT;
   const list = ids.map((id): Dependency => [
     id,
-    missing?.has(id) ? 0 : jobs.serialOf(job.tenant, id),
+    missing?.has(id) ? 0 : nameJob(context, job.tenant, id),
   ]);
   storeList(context, job, SIDE.DEPENDENCIES, list);
   const failed = list.find(([, other]) => hasFailed(jobs, other));
@@ -183,8 +183,8 @@ export function lastFailed(state: State, job: Job): number | undefined {
   return found;
 }
 
-function listOf(state: State, { tenant, serial }: Job, kind: string): Dependency[] {
-  const value = loadData(state, state.feature(Jobs).side.get(sideKey(tenant, kind, serial))!.value);
+function listOf(state: State, job: Job, kind: Parameters<Jobs['listOf']>[1]): Dependency[] {
+  const value = loadData(state, state.feature(Jobs).listOf(job, kind));
   return JSON.parse(decodeUtf8(value, 0, value.length)!) as Dependency[];
 }
 

@@ -24,7 +24,7 @@ import {
 import type { Job } from '../records/record.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { sealAgain } from '../records/secrets.ts';
-import { recordBytes } from '../records/size.ts';
+import { indexBytes } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
 import { setFlag, setSide, updateJob } from '../records/write.ts';
 import { LINK_KINDS, awaitedBy, hasFailed, lastFailed, link, unlink } from './links.ts';
@@ -77,7 +77,7 @@ function reopen(context: PlanContext, job: Job): boolean | Refused {
 /** An open job takes more memory than a failed one. It may use as much of the reserve as a first step. */
 function refuseOpening(context: PlanContext, job: Job): Refused | undefined {
   const { scope, quotas } = context;
-  const bytes = recordBytes({ ...job, state: 'waiting' }) - recordBytes(job);
+  const bytes = indexBytes({ ...job, state: 'waiting' }) - indexBytes(job);
   return quotas.refuseStateGrowth(context, {
     bytes,
     isFinishing: scope.narrowing === undefined,

@@ -25,7 +25,7 @@ import { fitProgress } from '../records/room.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { lacksKeyFor, sealSecret } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { setSide, updateJob } from '../records/write.ts';
+import { nameJob, setSide, updateJob } from '../records/write.ts';
 import { prepareJobs } from '../submit/admit.ts';
 import { placeChildren } from './child-partitions.ts';
 import { BatchLimits } from './batch-limits.ts';
@@ -142,7 +142,7 @@ function suspend(
   const { state } = context;
   const jobs = state.feature(Jobs);
   const job = jobs.get(serial)!;
-  const list = ids.map((id): Dependency => [id, jobs.serialOf(job.tenant, id)]);
+  const list = ids.map((id): Dependency => [id, nameJob(context, job.tenant, id)]);
   const isDoomed = !step.continues && list.some(([, child]) => hasFailed(jobs, child));
   unlink(context, job);
   // The submitter of a follow-up has not named the job before it, so no later step may read that result.

@@ -1,4 +1,4 @@
-// Lists jobs, newest first, and counts those of some partitions. Each filter but a prefix is a union of ranges of an index, and two filters leapfrog each other, so
+// Lists jobs, newest first, and counts those of some partitions. In memory, each filter but a prefix is a union of ranges of an index, and two filters leapfrog each other, so
 // a page visits few jobs that are not on it.
 
 import { JOB_STATES, isGranted } from '@queen-ts/protocol';
@@ -8,6 +8,8 @@ import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';
 import { isInPartitions, isOpenState } from '../records/record.ts';
 import type { Job, JobPartitions } from '../records/record.ts';
+import { eachArchived, newestArchived } from './archived.ts';
+import type { Newest } from './archived.ts';
 import { hasExpiredLease } from './expired-leases.ts';
 import {
   JOB_PAGE_BYTES,
@@ -105,13 +107,19 @@ export function* countJobsIn(
     );
   const counts = Object.fromEntries(JOB_STATES.map((it) => [it, 0]));
   let leaseExpired = 0;
+  // A job may move to the archive after it was counted.
+  const counted = new Set<number>();
   for (let serial = Number.MAX_SAFE_INTEGER; serial > 0;) {
     serial = yield* newest(view, runs, serial - 1);
-    const job = serial === 0 ? undefined : jobs.get(serial);
+    const job = jobs.inMemory(serial);
     if (job === undefined || !isInPartitions(job, filter)) continue;
     counts[job.state]! += 1;
     leaseExpired += Number(hasExpiredLease(view, job));
+    counted.add(serial);
   }
+  yield* eachArchived(view, filter, (job) => {
+    if (!counted.has(job.serial)) counts[job.state]! += 1;
+  });
   return { counts, leaseExpired };
 }
 
@@ -125,38 +133,57 @@ export function* readJobPage(
   view: EngineView,
   filter: JobFilter,
 ): Read<{ readonly jobs: JobView[]; readonly next?: number }> {
-  const { queue, state, partition, parent, limit } = filter;
+  const { state, limit } = filter;
+  const jobs = view.state.feature(Jobs);
+  const parent = filter.parent === undefined ? undefined : requireJob(view, filter.parent).serial;
+  // Memory comes first, because jobs move from there to the archive meanwhile.
+  const parts = [yield* newestInMemory(view, filter, parent)];
+  if (!filter.retrying) parts.push(yield* newestArchived(view, { ...filter, parent }, limit + 1));
+  const floor = Math.max(...parts.map((it) => it.floor));
+  const found = new Map(parts.flatMap((it) => it.jobs).map((it) => [it.serial, it.id]));
+  const page: JobView[] = [];
+  let bytes = 0;
+  for (const [serial, id] of [...found].toSorted(([a], [b]) => b - a)) {
+    if (serial < floor) break;
+    if (page.length === limit || bytes >= JOB_PAGE_BYTES)
+      return { jobs: page, next: page.at(-1)!.job.serial };
+    if (view.spend(JOB_READ_UNITS)) yield;
+    const job = jobs.find(view.scope.tenant, id);
+    if (job?.serial !== serial || job.state !== (state ?? job.state)) continue;
+    if (!isInPartitions(job, filter)) continue;
+    page.push(viewOfJob(view, job));
+    bytes += page.at(-1)!.sizeBytes;
+  }
+  return floor === 0 ? { jobs: page } : { jobs: page, next: floor };
+}
+
+/** Finds one job more than a page has. */
+function* newestInMemory(view: EngineView, filter: JobFilter, parent?: number): Read<Newest> {
+  const { queue, state, partition, limit } = filter;
   const jobs = view.state.feature(Jobs);
   const byState = yield* stateRuns(view, queue, state);
   let byEntity: Run[] | undefined;
   if (parent !== undefined)
-    byEntity = [
-      { index: jobs.lists.byParent, prefix: [requireJob(view, parent).serial], head: Infinity },
-    ];
+    byEntity = [{ index: jobs.lists.byParent, prefix: [parent], head: Infinity }];
   else if (partition !== undefined)
     byEntity = [...(yield* entityRuns(view, partition, queue)).values()];
-  const page: JobView[] = [];
-  for (let max = filter.before - 1, bytes = 0, missedUnits = 0; max > 0;) {
+  const found: Job[] = [];
+  for (let max = filter.before - 1, missedUnits = 0; max > 0;) {
     const serial = yield* newest(view, byState, max);
     max = byEntity === undefined ? serial : yield* newest(view, byEntity, serial);
     if (max !== serial) {
       missedUnits += 2 * JOB_READ_UNITS + byState.length + byEntity!.length;
       // `max` is a job of the partition, so the cursor tells nothing about those of others.
-      if (max > 0 && missedUnits > MISSES_UNITS_MAX) return { jobs: page, next: max + 1 };
+      if (max > 0 && missedUnits > MISSES_UNITS_MAX) return { jobs: found, floor: max + 1 };
       continue;
     }
     max -= 1;
-    const job = jobs.get(serial);
+    const job = jobs.inMemory(serial);
     if (job === undefined || job.state !== (state ?? job.state)) continue;
     if (!isInPartitions(job, filter) || (filter.retrying && !isRetrying(job))) {
       missedUnits += 2 * JOB_READ_UNITS + byState.length;
-      if (missedUnits > MISSES_UNITS_MAX) return { jobs: page, next: serial };
-      continue;
-    }
-    if (page.length === limit || bytes >= JOB_PAGE_BYTES)
-      return { jobs: page, next: page.at(-1)!.job.serial };
-    page.push(viewOfJob(view, job));
-    bytes += page.at(-1)!.sizeBytes;
+      if (missedUnits > MISSES_UNITS_MAX) return { jobs: found, floor: serial };
+    } else if (found.push(job) > limit) return { jobs: found, floor: serial };
   }
-  return { jobs: page };
+  return { jobs: found, floor: 0 };
 }

@@ -32,7 +32,7 @@ import {
 import type { Job } from '../records/record.ts';
 import type { JobTally } from '../records/lists.ts';
 import { Jobs } from '../records/state.ts';
-import { JOB_BYTES } from '../records/write.ts';
+import { JOB_BYTES } from '../records/size.ts';
 import { countExpiredLeases, hasExpiredLease } from './expired-leases.ts';
 
 /** The work of finding and decoding a record. */
@@ -148,7 +148,7 @@ export function* readJobsById(
       leaveOut(id, serial);
       continue;
     }
-    const job = serial === 0 ? visibleJob(scope, id) : jobs.get(serial);
+    const job = jobs.inMemory(serial) ?? visibleJob(scope, id);
     if (job === undefined) found.missing.push(id);
     else if (onlyEnded && isPending(job)) leaveOut(id, job.serial);
     else bytes += found.jobs[found.jobs.push(viewOfJob(view, job)) - 1]!.sizeBytes;
@@ -218,7 +218,7 @@ function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefin
 }
 
 /** The tallies that cover the caller's jobs, or those of one queue. */
-function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
+export function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
   const { tenant, grants } = view.scope;
   const all = view.state.feature(Jobs).lists.tenants.get(tenant);
   if (queue !== undefined) view.queueNamed(queue);

@@ -19,11 +19,17 @@ export interface DataAddress {
 
 /** What a row keeps for `bytes`. The row must be written in the same entry. */
 export function storeData(context: PlanContext, serial: number, bytes: Uint8Array): Uint8Array {
-  const { payload, state } = context;
   if (bytes.length <= INLINE_BYTES_MAX) return bytes;
+  const recordStart = context.payload.length;
+  const address = appendData(context, bytes);
+  context.emit({ kind: 'jobData', serial, recordStart, recordSize: bytes.length });
+  return address;
+}
+
+/** Writes data to the entry's payload, and returns its address. A `jobData` effect must cover it. */
+export function appendData({ payload, state }: PlanContext, bytes: Uint8Array): Uint8Array {
   const [recordStart, recordSize] = [payload.length, bytes.length];
   payload.raw(bytes);
-  context.emit({ kind: 'jobData', serial, recordStart, recordSize });
   const writer = new ByteWriter({ capacity: 32 });
   writer.u8(ADDRESS);
   writer.u8(bytes[0] === SEALED ? SEALED : 0);

@@ -22,6 +22,7 @@ const FIXED = new Set([
   'submitter',
   'parent',
   'parentStep',
+  'alias',
 ]);
 
 function otherValue(name: string) {
@@ -58,8 +59,8 @@ it('carries a change of any fields together', async () => {
 
 it('carries a new record and a removal', () => {
   const job = { ...OLD, submitter: 2 ** 51, step: 2, parent: submittedUs, parentStep: 1 };
-  const added = { old: undefined, job, dueUs: undefined };
-  expect(decodeChange(encodeChange(added, encodeJob(job)), () => undefined)).toEqual(added);
+  const added = { old: undefined, job, dueUs: undefined, row: encodeJob(job).slice() };
+  expect(decodeChange(encodeChange(added), () => undefined)).toEqual(added);
   const removed = { old: job, job: undefined, dueUs: undefined };
   expect(decodeChange(encodeChange(removed), () => job)).toEqual(removed);
 });

@@ -14,6 +14,8 @@ export interface JobChange {
   readonly old: Job | undefined;
   readonly job: Job | undefined;
   readonly dueUs: number | undefined;
+  /** The encoded `job`, if it is at hand. A new record must have it. */
+  readonly row?: Uint8Array | undefined;
 }
 
 /** Writes the fields that differ, and sets the next bit of `mask` for each. */
@@ -51,11 +53,8 @@ class FieldWriter {
 /** Planning is synchronous, so all engines of a thread can share this. */
 const FIELDS = new FieldWriter();
 
-/**
- * The result is valid until the next call.
- * @param row the encoded `job`.
- */
-export function encodeChange({ old, job, dueUs }: JobChange, row?: Uint8Array): Uint8Array {
+/** The result is valid until the next call. */
+export function encodeChange({ old, job, dueUs, row }: JobChange): Uint8Array {
   const { out } = FIELDS;
   out.clear();
   out.varint((old ?? job)!.serial);
@@ -119,8 +118,10 @@ export function decodeChange(
   if (reader.remaining === 0) return { old: current(serial), job: undefined, dueUs: undefined };
   const dueUs = reader.varint() || undefined;
   const state = reader.u8();
-  if (state === NEW)
-    return { old: undefined, job: decodeJob(serial, reader.raw(reader.remaining)), dueUs };
+  if (state === NEW) {
+    const row = reader.raw(reader.remaining);
+    return { old: undefined, job: decodeJob(serial, row), dueUs, row };
+  }
   const old = current(serial);
   return { old, job: old && withFields(old, JOB_STATES[state]!, reader), dueUs };
 }
@@ -173,6 +174,7 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
     step: number(old.step),
     parent: old.parent,
     parentStep: old.parentStep,
+    alias: old.alias,
   };
   if (isChanged()) job.group = reader.string() || undefined;
   return job;

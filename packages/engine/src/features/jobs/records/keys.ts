@@ -1,11 +1,12 @@
 // The keys of the tables of jobs (docs/internals/format/jobs.md).
 
-import { Slab, decodeUtf8, hash128 } from '@queen-ts/base';
+import { ByteWriter, Slab, decodeUtf8, hash128, hash32 } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { State } from '../../../state/state.ts';
 import { uintAt } from '../../../tables/key-numbers.ts';
 import type { Row } from '../../../tables/page.ts';
 import { slabKey } from '../../../tables/table-keys.ts';
+import { tenantText } from './record.ts';
 import type { JobPlace } from './record.ts';
 
 /** The size of a serial, an offset or a hash in a key. */
@@ -66,6 +67,8 @@ export const DATA_SIDES = [SIDE.MESSAGE, SIDE.DEPENDENCIES, SIDE.CHILDREN] as co
 /** Keys are not kept, and a table copies them. */
 const SLAB = new Slab();
 
+const HASHED = new ByteWriter({ capacity: 256 });
+
 function putWide(key: Uint8Array, at: number, value: number): void {
   const high = Math.floor(value / 2 ** 32);
   const low = value >>> 0;
@@ -85,15 +88,24 @@ export function lastNumber(key: Uint8Array, back = 0): number {
   return uintAt(key, key.length - WIDE * (back + 1), WIDE);
 }
 
-/** The key of a record. */
+/** The key of a record or of a page. */
 export function serialKey(serial: number): Uint8Array {
   const key = SLAB.bytes(WIDE);
   putWide(key, 0, serial);
   return key;
 }
 
-export function jobIdKey(tenant: string, id: string): Uint8Array {
-  return slabKey(SLAB, tenant, [id]);
+/** A keyed hash of a tenant and a text, such as a job's id. */
+export function hashOfId({ identity }: State, tenant: string, id: string): number {
+  HASHED.clear();
+  HASHED.string(tenantText(tenant));
+  HASHED.string(id.toWellFormed());
+  return hash32(identity!.hashKey, HASHED.bytes, 0, HASHED.length);
+}
+
+/** A keyed hash of a serial. */
+export function hashOfSerial({ identity }: State, serial: number): number {
+  return hash32(identity!.hashKey, serialKey(serial), 0, WIDE);
 }
 
 export function sideKey(tenant: string, kind: string, ...numbers: readonly number[]): Uint8Array {

@@ -2,6 +2,8 @@
 
 import { JOB_STATES } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
+import { TurnIndex } from '../../../state/background/turn-index.ts';
+import type { Owner } from '../../../state/background/turn-index.ts';
 import { JobLimits } from '../../../state/job-limits.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import type { State } from '../../../state/state.ts';
@@ -14,20 +16,34 @@ import type { Job } from './record.ts';
 /** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
 const MERGED_QUEUES_MAX = 32;
 
+/** A finished job stays in memory for at least this long, so that its waits read it there. */
+export const ARCHIVE_GRACE_US = 250_000;
+
+const NO_KEY = new Uint8Array(0);
+
 /** The jobs of a tenant, or of a queue's name. */
 export interface JobTally {
   /** It names their list in `byState`. It differs between nodes. */
   readonly list: number;
-  /** By position in `JOB_STATES`. */
+  /** By position in `JOB_STATES`, archived ones included. */
   readonly counts: number[];
   total: number;
-  /** Of a queue: about what its records, held messages and lists of dependencies take in memory. */
-  bytes: number;
-  /** Only for a queue with `keepFinishedJobs`, once this node has led. */
-  finished: FinishedJobs | undefined;
 }
 
-/** The finished jobs of a queue, in the order of their end. */
+/** The jobs of a queue's name. */
+export interface QueueJobs extends JobTally, Owner {
+  readonly all: TenantJobs;
+  /** About what its records, held messages, lists of dependencies and pages take in memory. */
+  bytes: number;
+  archivedCount: number;
+  /** Only for a queue with `keepFinishedJobs`, once this node has led. */
+  finished: FinishedJobs | undefined;
+  /** How many more jobs must end before the leader's next pass fills a page, and the earliest time of that pass. */
+  endsToPass: number;
+  passUs: number;
+}
+
+/** The finished jobs of a queue that are in memory, in the order of their end. */
 export interface FinishedJobs {
   /** (time of the end, serial). It leaves out the jobs that are to expire as soon as nothing needs them. */
   readonly index: SortedRows;
@@ -37,13 +53,13 @@ export interface FinishedJobs {
 }
 
 interface TenantJobs extends JobTally {
-  readonly queues: Map<string, JobTally>;
+  readonly queues: Map<string, QueueJobs>;
   /** The lists of the few queues that have jobs outside the tenant's list, each with the number of those. */
   readonly merged: Map<number, number>;
 }
 
 export class JobLists {
-  /** (list, serial), by position in `JOB_STATES`. */
+  /** (list, serial), by position in `JOB_STATES`. Like the next three, it has only the jobs in memory. */
   readonly byState: readonly SortedRows[];
   /** (hash of the partition's name, list of the queue, serial), without erased jobs. */
   readonly byEntity: SortedRows;
@@ -54,6 +70,8 @@ export class JobLists {
   readonly tenants = new Map<string, TenantJobs>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
   readonly counts = JOB_STATES.map(() => 0);
+  /** When the leader looks for jobs to archive in a queue. */
+  readonly passes = new TurnIndex();
   readonly #state: State;
   #nextList = 0;
   /** The result of {@link entityOf} that was asked for last. */
@@ -68,7 +86,7 @@ export class JobLists {
     this.byParent = new SortedRows(2, budget);
   }
 
-  tallyOf({ tenant, queue }: Pick<Job, 'tenant' | 'queue'>): JobTally | undefined {
+  tallyOf({ tenant, queue }: Pick<Job, 'tenant' | 'queue'>): QueueJobs | undefined {
     return this.tenants.get(tenant)?.queues.get(queue);
   }
 
@@ -119,22 +137,48 @@ export class JobLists {
     this.#move(undefined, job, bytes);
   }
 
+  /** Follows the start or the completion of a plain job. */
+  changeState(own: QueueJobs, serial: number, flags: number, from: JobState, to: JobState): void {
+    if (from === to) return;
+    this.#count(own, serial, flags, from, -1);
+    this.#count(own, serial, flags, to, 1);
+    if (own.finished !== undefined && !isOpenState(to))
+      this.#addFinished(own, this.#state.nowUs, serial);
+  }
+
+  /** Follows the change of a page of the archive. */
+  countArchived(page: Owner & Pick<Job, 'state'>, count: number, bytes: number): void {
+    const own = this.tallyOf(page) ?? this.#addQueue(page);
+    own.archivedCount += count;
+    own.bytes += bytes;
+    this.#addToCounts(own, JOB_STATES.indexOf(page.state), count);
+    this.#dropIfEmpty(own);
+  }
+
+  /** Sets the time of a queue's next pass. Infinity stands for never. */
+  schedulePass(own: QueueJobs, dueUs: number): void {
+    this.passes.set(own, NO_KEY, dueUs);
+  }
+
   #move(old: Job | undefined, job: Job | undefined, growthBytes: number): void {
     const either = (old ?? job)!;
-    const { tenant, queue, key, serial } = either;
-    const all = this.tenants.get(tenant) ?? this.#addTenant(tenant);
-    const own = all.queues.get(queue) ?? this.#addQueue(all, either);
+    const { tenant, queue, key, serial, flags } = either;
+    const own = this.tallyOf(either) ?? this.#addQueue(either);
     own.bytes += growthBytes;
-    if (own.finished !== undefined) this.#order(own.finished, old, job);
-    const [from, to] = [old?.state, job?.state];
+    if (own.finished !== undefined && isFinished(old) !== isFinished(job)) {
+      if (isFinished(old)) own.finished.index.delete([old!.finishedUs, serial]);
+      else this.#addFinished(own, job!.finishedUs, serial);
+    }
+    const from = old?.state;
+    const to = job?.state;
     if (from === to) return;
-    if (from !== undefined) this.#count(either, all, own, from, -1);
-    if (to !== undefined) this.#count(either, all, own, to, 1);
+    if (from !== undefined) this.#count(own, serial, flags, from, -1);
+    if (to !== undefined) this.#count(own, serial, flags, to, 1);
     const added = Number(to !== undefined) - Number(from !== undefined);
-    if (added !== 0 && !hasFlag(either, JOB_FLAG.TENANT_LISTED)) addTo(all.merged, own.list, added);
+    if (added !== 0 && !hasFlag(either, JOB_FLAG.TENANT_LISTED))
+      addTo(own.all.merged, own.list, added);
     if (added !== 0 && either.parent !== 0) this.byParent.toggle([either.parent, serial], added);
-    if (own.total === 0) all.queues.delete(queue);
-    if (all.total === 0) this.tenants.delete(tenant);
+    this.#dropIfEmpty(own);
     const listed = Number((to ?? 'erased') !== 'erased') - Number((from ?? 'erased') !== 'erased');
     if (listed !== 0) this.byEntity.toggle([this.entityOf(either), own.list, serial], listed);
     const opened = key === undefined ? 0 : Number(isOpenState(to)) - Number(isOpenState(from));
@@ -144,23 +188,35 @@ export class JobLists {
       this.byKey.toggle([...hashes, scope, serial], opened);
   }
 
-  #count(job: Job, all: JobTally, own: JobTally, state: JobState, change: number): void {
+  #count(own: QueueJobs, serial: number, flags: number, state: JobState, change: number): void {
     const position = JOB_STATES.indexOf(state);
-    this.counts[position]! += change;
-    all.counts[position]! += change;
-    all.total += change;
-    own.counts[position]! += change;
-    own.total += change;
+    this.#addToCounts(own, position, change);
     const index = this.byState[position]!;
-    index.toggle([own.list, job.serial], change);
-    if (hasFlag(job, JOB_FLAG.TENANT_LISTED)) index.toggle([all.list, job.serial], change);
+    index.toggle([own.list, serial], change);
+    if (flags & JOB_FLAG.TENANT_LISTED) index.toggle([own.all.list, serial], change);
+    if (change > 0 && !isOpenState(state) && --own.endsToPass === 0)
+      this.schedulePass(own, Math.max(own.passUs, this.#state.nowUs + ARCHIVE_GRACE_US));
   }
 
-  #order({ index, countMax }: FinishedJobs, old: Job | undefined, job: Job | undefined): void {
-    if (isFinished(old) === isFinished(job)) return;
-    if (isFinished(old)) return void index.delete([old!.finishedUs, old!.serial]);
-    index.add([job!.finishedUs, job!.serial]);
-    if (index.count > countMax) this.#state.feature(JobLimits).check(job!);
+  #addToCounts(own: QueueJobs, position: number, change: number): void {
+    this.counts[position]! += change;
+    own.all.counts[position]! += change;
+    own.all.total += change;
+    own.counts[position]! += change;
+    own.total += change;
+  }
+
+  #addFinished(own: QueueJobs, finishedUs: number, serial: number): void {
+    const { index, countMax } = own.finished!;
+    index.add([finishedUs, serial]);
+    if (index.count + own.archivedCount > countMax) this.#state.feature(JobLimits).check(own);
+  }
+
+  #dropIfEmpty(own: QueueJobs): void {
+    if (own.total > 0) return;
+    this.schedulePass(own, Infinity);
+    own.all.queues.delete(own.queue);
+    if (own.all.total === 0) this.tenants.delete(own.tenant);
   }
 
   #addTenant(tenant: string): TenantJobs {
@@ -169,17 +225,18 @@ export class JobLists {
     return all;
   }
 
-  #addQueue({ queues }: TenantJobs, job: Job): JobTally {
-    const own = this.#newTally();
-    queues.set(job.queue, own);
-    const queue = this.#state.tenants.queuesOf(job.tenant).get(job.queue);
-    if (queue?.options.keepFinishedJobs) this.#state.feature(JobLimits).check(job);
+  #addQueue({ tenant, queue }: Owner): QueueJobs {
+    const all = this.tenants.get(tenant) ?? this.#addTenant(tenant);
+    const unused = { bytes: 0, archivedCount: 0, finished: undefined, endsToPass: 1, passUs: 0 };
+    const own = { ...this.#newTally(), tenant, queue, all, ...unused };
+    all.queues.set(queue, own);
+    if (this.#state.tenants.queuesOf(tenant).get(queue)?.options.keepFinishedJobs)
+      this.#state.feature(JobLimits).check(own);
     return own;
   }
 
   #newTally(): JobTally {
     this.#nextList += 1;
-    const counts = JOB_STATES.map(() => 0);
-    return { list: this.#nextList, counts, total: 0, bytes: 0, finished: undefined };
+    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
   }
 }

@@ -116,6 +116,13 @@ export class PlaceIndex {
     for (let i = same; i < is.length; i += 1) this.placeDormant(is[i]!, 0, job!.serial, 1);
   }
 
+  /** Follows the completion of a plain job. */
+  removePlain({ queue, partition, offset }: JobPlace, serial: number, group?: string): void {
+    this.#active.toggle([queue, partition, offset, serial], -1);
+    if (group !== undefined) this.#countGroup(queue, group, -1);
+    this.count(queue, -1);
+  }
+
   placeDormant(place: JobPlace, isFormer: 0 | 1, serial: number, change: number): void {
     this.#dormant.toggle([place.partition, place.offset, isFormer, serial], change);
     this.count(place.queue, change);

@@ -44,11 +44,19 @@ export const JOB_FLAG = {
   FOUND: 524_288,
   /** Its last retry also opens the dependents of the children that it retries. From cluster version 8. */
   REPAIRS: 1_048_576,
+  /** A list or a link may name it by its serial. From cluster version 8. */
+  NAMED: 16_777_216,
 } as const;
 
 /** Four bits of the flags are the job's priority. */
 const PRIORITY_SHIFT = 15;
 const PRIORITY_MASK = 0xf << PRIORITY_SHIFT;
+
+/** The flags that a plain job may have. */
+const PLAIN_FLAGS = JOB_FLAG.TENANT_LISTED | JOB_FLAG.CONFINED | PRIORITY_MASK;
+
+/** The positions of some texts in a record. */
+export const TEXT = { TENANT: 0, ID: 1, GROUP: 4 } as const;
 
 /** The first byte of sealed data, with which no JSON starts. */
 export const SEALED = 1;
@@ -70,7 +78,7 @@ export interface Job {
   readonly partition: string;
   readonly group: string | undefined;
   readonly key: string | undefined;
-  /** The version of its KV row. */
+  /** The version of its KV row. It is 0 if the job was submitted from cluster version 8 on. */
   readonly version: number;
   readonly ttlSeconds: number;
   readonly keepSeconds: number;
@@ -105,7 +113,12 @@ export interface Job {
   /** The serial of the job that has submitted it as a child, or 0, and the step in which it has. */
   readonly parent: number;
   readonly parentStep: number;
+  /** The numbers of the `ALIAS` row for the transaction id of its own submit. From cluster version 8. */
+  readonly alias: readonly [number, number] | undefined;
 }
+
+/** A record that is being built. */
+export type JobDraft = { -readonly [Name in keyof Job]: Job[Name] };
 
 type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
 
@@ -116,7 +129,7 @@ const WRITER = new ByteWriter({ capacity: 1024 });
 export function newJob(
   { serial, tenant, id, submittedUs }: Pick<Job, 'serial' | 'tenant' | 'id' | 'submittedUs'>,
   { queue, partition, group, key, ttlSeconds, keepSeconds }: NewJob,
-): Job {
+): JobDraft {
   return {
     serial,
     state: 'waiting',
@@ -151,12 +164,45 @@ export function newJob(
     step: 0,
     parent: 0,
     parentStep: 0,
+    alias: undefined,
   };
+}
+
+/** Whether a list or a link may name it by its serial, for as long as its record lasts. */
+export function isNamed({ flags, version, step, parent }: Job): boolean {
+  return (flags & JOB_FLAG.NAMED) + version + step + parent > 0;
+}
+
+/** Whether it is open, has one message and no data, and concerns no other job. Its start and its end then change little. */
+export function isPlain(job: Job): boolean {
+  const { places } = job;
+  return (
+    isOpenState(job.state) &&
+    (job.flags & ~PLAIN_FLAGS) + job.letter + job.blockers === 0 &&
+    !isNamed(job) &&
+    places.length === 1 &&
+    places[0]!.partition !== 0 &&
+    (job.key ?? job.acker ?? job.progress ?? job.result ?? job.error ?? job.extra) === undefined
+  );
+}
+
+/** When a record expires, unless it changes or is still needed. */
+export function jobExpiryUs(job: Job): number {
+  const seconds = job.state === 'completed' ? job.keepSeconds : job.ttlSeconds;
+  return job.updatedUs + seconds * 1_000_000;
 }
 
 /** Whether a job in this state has yet to end. */
 export function isOpenState(state: JobState | undefined): boolean {
   return state === 'waiting' || state === 'running';
+}
+
+/** The position of the first of the other states in `JOB_STATES`. */
+export const FIRST_END = JOB_STATES.findIndex((it) => !isOpenState(it));
+
+/** Whether a retry, a replay or a seek may open a job that has ended in this state. */
+export function mayRunAgain({ state }: Pick<Job, 'state'>): boolean {
+  return state === 'failed' || state === 'removed';
 }
 
 /** Whether it waits for its delay or its dependencies, outside its partition. */
@@ -258,22 +304,32 @@ export function leaseMark(leaseId: Id128): number {
   return (leaseId.reduce((mark, word) => Math.imul(mark ^ word, 0x9e37_79b1), 0) >>> 0) + 1;
 }
 
-/** Cheaper than {@link decodeJob}. */
-export function decodeJobHead(value: Uint8Array): Pick<Job, 'state' | 'flags'> {
-  const reader = new ByteReader(value, 1, value.length);
+/** How a record spells a tenant. */
+export function tenantText(tenant: string): string {
+  return tenant === DEFAULT_TENANT ? '' : tenant;
+}
+
+/** Whether the text at a position of {@link TEXT} in a record is this one. It is false for a text beyond ASCII. */
+export function hasText(record: Uint8Array, position: number, text: string): boolean {
+  const reader = new ByteReader(record, 1, record.length);
   reader.varint();
-  return { state: JOB_STATES[value[0]!]!, flags: reader.varint() };
+  reader.varint();
+  for (let i = 0; i < position; i += 1) reader.skip(reader.varint());
+  if (reader.varint() !== text.length) return false;
+  for (let i = 0, at = reader.position; i < text.length; i += 1)
+    if (record[at + i] !== text.charCodeAt(i) || record[at + i]! >= 0x80) return false;
+  return true;
 }
 
 /** The result is valid until the next call. */
 export function encodeJob(job: Job): Uint8Array {
-  const { submittedUs, rowBytes = 0, acker = 0, submitter, step, parent } = job;
+  const { submittedUs, rowBytes = 0, acker = 0, submitter, step, parent, alias } = job;
   const out = WRITER;
   out.clear();
   out.u8(JOB_STATES.indexOf(job.state));
   out.varint(job.serial - submittedUs);
   out.varint(job.flags);
-  out.string(job.tenant === DEFAULT_TENANT ? '' : job.tenant);
+  out.string(tenantText(job.tenant));
   out.string(job.id);
   out.string(job.queue);
   out.string(job.partition);
@@ -296,15 +352,17 @@ export function encodeJob(job: Job): Uint8Array {
   writeData(out, job.result);
   writeData(out, job.error);
   writeData(out, job.extra);
-  const isInPipeline = step + parent > 0;
-  if (isInPipeline || rowBytes + acker + submitter > 0) out.varint(rowBytes);
-  if (isInPipeline || acker + submitter > 0) out.varint(acker);
-  if (isInPipeline || submitter > 0) out.varint(submitter);
-  if (isInPipeline) out.varint(step);
-  if (parent > 0) {
-    out.varint(job.serial - parent);
+  // The numbers after the last that is set are left out.
+  const hasStep = step + parent > 0 || alias !== undefined;
+  if (hasStep || rowBytes + acker + submitter > 0) out.varint(rowBytes);
+  if (hasStep || acker + submitter > 0) out.varint(acker);
+  if (hasStep || submitter > 0) out.varint(submitter);
+  if (hasStep) out.varint(step);
+  if (parent > 0 || alias !== undefined) {
+    out.varint(parent && job.serial - parent);
     out.varint(job.parentStep);
   }
+  if (alias !== undefined) for (const it of alias) out.varint(it);
   return out.written();
 }
 
@@ -347,6 +405,7 @@ export function decodeJob(serial: number, value: Uint8Array): Job {
     step: readOptional(reader) ?? 0,
     parent: serial - (readOptional(reader) ?? serial),
     parentStep: readOptional(reader) ?? 0,
+    alias: reader.remaining > 0 ? [reader.varint(), reader.varint()] : undefined,
   };
 }
 

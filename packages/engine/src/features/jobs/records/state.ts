@@ -1,9 +1,9 @@
-// The jobs of all tenants. Two tables are replicated: the records, and their side rows. The indexes and counts
+// The jobs of all tenants: those in memory, their side rows, and the archive of finished ones. The indexes and counts
 // follow from those.
 
 import { assert } from '@queen-ts/base';
 import type { EffectOf, JobState } from '@queen-ts/protocol';
-import { JOB_STATES, isJobId } from '@queen-ts/protocol';
+import type { GroupState } from '../../../state/queue-state.ts';
 import { firstKeys } from '../../../state/scans.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import type { State } from '../../../state/state.ts';
@@ -13,6 +13,8 @@ import type { Row } from '../../../tables/page.ts';
 import { addTo } from '../../../tables/sums.ts';
 import { KvState } from '../../kv/state.ts';
 import { SkippedPlaces } from '../cancellation/skipped-places.ts';
+import { JobArchive } from '../archive/state.ts';
+import { rowsIn } from './checkpoint.ts';
 import { addressOf, loggedBytes, sizeInLog } from './data.ts';
 import type { DataAddress } from './data.ts';
 import { decodeChange } from './delta.ts';
@@ -20,39 +22,39 @@ import type { JobChange } from './delta.ts';
 import {
   DATA_SIDES,
   SIDE,
-  jobIdKey,
+  hashOfId,
   lastNumber,
   placeIn,
   queueOfMerged,
-  serialKey,
   sideKey,
   splitSideKey,
 } from './keys.ts';
 import { JobLists } from './lists.ts';
 import { PlaceIndex } from './place-index.ts';
-import { RecentJobs } from './recent.ts';
 import {
   DATA_FIELDS,
   JOB_FLAG,
   decodeJob,
-  decodeJobHead,
   encodeJob,
   hasFlag,
   hasMessageRow,
-  isOpenState,
   isPending,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
-import { recordBytes, reportedBytes } from './size.ts';
+import { JobRows } from './rows.ts';
+import type { Completion } from './rows.ts';
+import { COMPLETION_BYTES, indexBytes, memoryBytes, reportedBytes } from './size.ts';
 import { SweepIndex } from './sweep-index.ts';
 import { JobTurns } from './turns.ts';
 
+/** Rows are compacted when this many are free and an eighth as many are left, which takes a few milliseconds. */
+const FREE_ROWS_MAX = 65_536;
+
 export class Jobs {
-  /** By serial. A row's deadline is its expiry, or when the leader must act on it. */
-  readonly table: OrderedTable;
+  /** A row's deadline is its expiry, or when the leader must act on it. */
+  rows = new JobRows();
   readonly side: OrderedTable;
-  /** It is in the order of the ids, because clients of release 0.4.0 list them as KV keys. */
-  readonly byId: OrderedTable;
+  readonly archive: JobArchive;
   readonly places: PlaceIndex;
   readonly lists: JobLists;
   readonly turns: JobTurns;
@@ -64,20 +66,23 @@ export class Jobs {
   readonly mergedBytes = new Map<number, number>();
   /** By group number: its `PROVISIONAL` rows. */
   readonly provisional = new Map<number, number>();
-  /** How many rows of both tables have an address in the log. */
+  /** How many records and side rows in memory have an address in the log. */
   loggedCount = 0;
   /** What workers have added to open jobs whatever the budget: `RETRY_DELAY` rows, and {@link reportedBytes}. */
   unrefusedBytes = 0;
   lastSerial = 0;
+  /** The size of the records with a version, for the digest. Others may be longer after a checkpoint. */
+  versionedBytes = 0;
   /** No record has been larger since this state was loaded. */
   largestBytes = 0;
   /** Told of each job that ends or is removed, while clients wait. It must not change the state. */
   onEnded: ((serial: number) => void) | undefined = undefined;
   /** The same for every change. `parent` is 0 for a job without one. */
   onChanged: ((serial: number, parent: number) => void) | undefined = undefined;
-  /** The change that the leader emits next, with the new row, so that it need not decode its own effect. */
-  planned: (JobChange & { readonly row: Uint8Array | undefined }) | undefined = undefined;
-  readonly #recent = new RecentJobs();
+  /** The change that the leader emits next, so that it need not decode its own effect. */
+  planned: JobChange | undefined = undefined;
+  /** The same for the jobs that it takes out of memory next. */
+  taken: readonly Job[] | undefined = undefined;
   readonly #skipped: SkippedPlaces;
   readonly #state: State;
   readonly #budget: StateBudget;
@@ -86,51 +91,65 @@ export class Jobs {
     this.#state = state;
     this.#skipped = state.feature(SkippedPlaces);
     this.#budget = state.feature(StateBudget);
-    this.table = new OrderedTable(this.#budget);
     this.side = new OrderedTable(this.#budget);
-    this.byId = new OrderedTable(this.#budget);
     this.places = new PlaceIndex(state);
     this.lists = new JobLists(state);
     this.turns = new JobTurns(state);
+    this.archive = new JobArchive(state, this);
   }
 
+  /** A job in memory, or an archived one that a row may name by its serial. */
   get(serial: number): Job | undefined {
-    const recent = this.#recent.get(serial);
-    const row = recent ? undefined : this.table.get(serialKey(serial));
-    return row ? decodeJob(serial, row.value) : recent;
+    if (serial === 0) return undefined;
+    return this.inMemory(serial) ?? this.archive.withSerial(serial);
+  }
+
+  /** It never reads the disk. */
+  inMemory(serial: number): Job | undefined {
+    const row = this.rows.rowOf(serial);
+    return row === 0 ? undefined : this.rows.get(row);
   }
 
   /** Cheaper than {@link get}. */
   stateOf(serial: number): JobState | undefined {
-    const recent = this.#recent.get(serial);
-    const row = recent ? undefined : this.table.get(serialKey(serial));
-    return row ? JOB_STATES[row.value[0]!] : recent?.state;
+    const row = this.rows.rowOf(serial);
+    return row === 0 ? this.get(serial)?.state : this.rows.stateOf(row);
   }
 
-  /** See {@link isPending}. */
+  /** See {@link isPending}. An archived job never is. */
   isPending(serial: number): boolean {
-    const recent = this.#recent.get(serial);
-    const value = recent ? undefined : this.table.get(serialKey(serial))?.value;
-    if (value === undefined) return isPending(recent);
-    return isOpenState(JOB_STATES[value[0]!]) || isPending(decodeJobHead(value));
+    const { rows } = this;
+    const row = rows.rowOf(serial);
+    return row !== 0 && isPending({ state: rows.stateOf(row), flags: rows.flagsOf(row) });
   }
 
-  /** The deadline of the row of a job that exists. */
+  /** The deadline of a job in memory. */
   deadlineOf({ serial }: Job): number {
-    return this.table.get(serialKey(serial))!.deadlineUs;
+    return this.rows.deadlineOf(this.rows.rowOf(serial));
   }
 
-  /** 0 if the tenant has no such job. */
+  /** 0 if the tenant has no such job. {@link get} may not find an archived one: see `nameJob`. */
   serialOf(tenant: string, id: string): number {
-    const recent = this.#recent.find(tenant, id);
-    if (recent !== undefined) return recent.serial;
-    const row = isJobId(id) ? this.byId.get(jobIdKey(tenant, id)) : undefined;
-    return row === undefined ? 0 : lastNumber(row.value);
+    if (this.lastSerial === 0) return 0;
+    const hash = hashOfId(this.#state, tenant, id);
+    const row = this.rows.rowOfId(hash, tenant, id);
+    if (row !== 0) return this.rows.serialOf(row);
+    return this.archive.withId(tenant, id, hash)?.job.serial ?? 0;
   }
 
   find(tenant: string, id: string): Job | undefined {
-    const serial = this.serialOf(tenant, id);
-    return serial === 0 ? undefined : this.get(serial);
+    if (this.lastSerial === 0) return undefined;
+    const hash = hashOfId(this.#state, tenant, id);
+    const row = this.rows.rowOfId(hash, tenant, id);
+    return row === 0 ? this.archive.withId(tenant, id, hash)?.job : this.rows.get(row);
+  }
+
+  /** The stored form of a job's list of dependencies or children. */
+  listOf(job: Job, kind: typeof SIDE.DEPENDENCIES | typeof SIDE.CHILDREN): Uint8Array {
+    const row = this.side.get(sideKey(job.tenant, kind, job.serial));
+    if (row !== undefined) return row.value;
+    const { dependencies, children } = this.archive.withId(job.tenant, job.id)!;
+    return (kind === SIDE.CHILDREN ? children : dependencies)!;
   }
 
   /** The job of a message whose delivery changes its record, or is prevented. */
@@ -162,42 +181,94 @@ export class Jobs {
   }
 
   applyChange({ bytes }: EffectOf<'jobChange'>): void {
-    if (this.planned !== undefined) return this.#write(this.planned, this.planned.row);
-    const change = decodeChange(bytes, (serial) => this.get(serial));
-    this.#write(change, change.job && encodeJob(change.job));
+    this.#change(this.planned ?? decodeChange(bytes, (serial) => this.inMemory(serial)));
   }
 
   /** Applies the effect of cluster version 6. */
-  applyRecord({ key, value, dueUs }: EffectOf<'jobSet'>): void {
+  applyRecord({ key, value: row, dueUs }: EffectOf<'jobSet'>): void {
     const serial = lastNumber(key);
-    const change = this.planned ?? {
-      old: this.get(serial),
-      job: value && decodeJob(serial, value),
-      dueUs,
-    };
-    this.#write(change, value);
+    this.#change({ old: this.inMemory(serial), job: row && decodeJob(serial, row), dueUs, row });
   }
 
-  #write({ old, job, dueUs }: JobChange, row: Uint8Array | undefined): void {
-    this.planned = undefined;
-    const serial = (old ?? job)?.serial;
-    assert(serial !== undefined, 'a job to change or remove does not exist');
-    this.#skipped.followRecord(old, job);
+  applyPage(effect: EffectOf<'jobPage'>): void {
+    const { taken } = this;
+    this.taken = undefined;
+    this.archive.apply(effect);
+    effect.taken.forEach((serial, i) => {
+      const old = taken?.[i] ?? this.inMemory(serial);
+      this.#write({ old, job: undefined, dueUs: undefined });
+    });
+  }
+
+  /** Delivers the plain job in a row to a group. */
+  startPlain(row: number, group: GroupState): void {
+    this.#changePlain(row, group, 'running', 0);
+    this.rows.start(row, group.number, this.#state.nowUs);
+    this.onChanged?.(this.rows.serialOf(row), 0);
+  }
+
+  /** Completes the plain job in a row, whose message a group has settled. */
+  completePlain(row: number, group: GroupState, place: JobPlace, completion: Completion): void {
+    const { rows } = this;
+    const { tenant } = group.queue;
+    const serial = rows.serialOf(row);
+    const resultBytes = completion.result?.length ?? 0;
     const before = this.#budget.usedBytes;
-    if (row === undefined) this.table.delete(serialKey(serial));
-    else this.table.set(serialKey(serial), row, dueUs);
-    if (job === undefined) this.#recent.delete(serial);
-    else this.#recent.set(job, row!.length);
-    this.#index(old, job, before);
-    this.turns.update(old, job, dueUs);
+    this.#budget.usedBytes += resultBytes;
+    this.#changePlain(row, group, 'completed', resultBytes - COMPLETION_BYTES);
+    this.places.removePlain(place, serial, rows.namesGroup(row) ? group.name : undefined);
+    rows.complete(row, completion, this.#state.nowUs);
+    this.#countLogged(tenant, sizeInLog(completion.result), 1);
+    addTo(this.bytesByTenant, tenant, this.#budget.usedBytes - before);
+    this.onChanged?.(serial, 0);
+    this.onEnded?.(serial);
+  }
+
+  /** Returns the memory of a backlog that has been worked off. Row numbers change. */
+  compact(): void {
+    const { count, allocatedCount } = this.rows;
+    if (allocatedCount - count >= FREE_ROWS_MAX && count <= FREE_ROWS_MAX / 8)
+      this.rows = this.rows.compacted();
+  }
+
+  #changePlain(row: number, { queue }: GroupState, to: JobState, growthBytes: number): void {
+    const { rows, lists } = this;
+    const own = lists.tallyOf({ tenant: queue.tenant, queue: queue.name })!;
+    own.bytes += growthBytes;
+    lists.changeState(own, rows.serialOf(row), rows.flagsOf(row), rows.stateOf(row), to);
+  }
+
+  #change(change: JobChange): void {
+    const { old, job } = change;
+    this.planned = undefined;
+    this.#write(change);
+    const { serial, parent } = (job ?? old)!;
     if (job === undefined || job.state === 'erased') this.#state.releases += 1;
-    this.onChanged?.(serial, (job ?? old)!.parent);
+    this.onChanged?.(serial, parent);
     if (!isPending(job)) this.onEnded?.(serial);
-    if (job === undefined) return;
+    if (!job?.version) return;
     const kv = this.#state.feature(KvState);
     kv.lastVersion = Math.max(kv.lastVersion, job.version);
+  }
+
+  #write({ old, job, dueUs = Infinity, row: encoded }: JobChange): void {
+    const { rows } = this;
+    const either = old ?? job;
+    assert(either !== undefined, 'a job to change or remove does not exist');
+    const { serial, tenant, id } = either;
+    this.#skipped.followRecord(old, job);
+    const row = old ? rows.rowOf(serial) : rows.add(serial, hashOfId(this.#state, tenant, id));
+    if (old?.version) this.versionedBytes -= rows.sizeOf(row);
+    if (job === undefined) rows.delete(row);
+    else {
+      const record = encoded ?? encodeJob(job);
+      rows.write(row, job, record, dueUs);
+      this.largestBytes = Math.max(this.largestBytes, record.length);
+      if (job.version) this.versionedBytes += record.length;
+    }
     this.lastSerial = Math.max(this.lastSerial, serial);
-    this.largestBytes = Math.max(this.largestBytes, row!.length);
+    this.#index(old, job);
+    this.turns.update(old, job, dueUs);
   }
 
   setSide({ key, value, dueUs }: EffectOf<'jobSideSet'>): void {
@@ -210,14 +281,11 @@ export class Jobs {
   }
 
   /** Loads a page of a checkpoint. */
-  load(rows: Uint8Array): void {
-    this.table.load(rows, (row) => {
-      const job = decodeJob(lastNumber(row.key), row.value);
-      this.#index(undefined, job, this.#budget.usedBytes - sizeOf(row));
-      this.#skipped.followRecord(undefined, job);
-      this.turns.update(undefined, job, row.deadlineUs);
-      this.largestBytes = Math.max(this.largestBytes, row.value.length);
-    });
+  load(page: Uint8Array): void {
+    for (const { serial, record: row, deadlineUs: dueUs } of rowsIn(page)) {
+      const job = decodeJob(serial, row);
+      this.#write({ old: undefined, job, dueUs, row });
+    }
   }
 
   loadSide(rows: Uint8Array): void {
@@ -229,14 +297,14 @@ export class Jobs {
     addTo(this.bytesByTenant, tenant, sign * sizeOf(row));
     this.#skipped.followSide(this.side, kind, row, sign);
     if (kind === SIDE.MESSAGE || kind === SIDE.DEPENDENCIES || kind === SIDE.CHILDREN) {
-      const job = this.get(lastNumber(key));
+      const job = this.inMemory(lastNumber(key));
       if (job !== undefined) this.lists.tallyOf(job)!.bytes += sign * sizeOf(row);
       this.#countLogged(tenant, sizeInLog(value), sign);
       if (sign < 0) this.#state.releaseRecord(sizeInLog(value));
     } else if (kind === SIDE.ENDED) {
       const serial = lastNumber(key);
       if (sign < 0) this.turns.clearEnded(tenant, serial);
-      else this.turns.setEnded(tenant, serial, this.get(serial)?.queue ?? '', row.deadlineUs);
+      else this.turns.setEnded(tenant, serial, this.inMemory(serial)?.queue ?? '', row.deadlineUs);
     } else if (kind === SIDE.SWEEP) this.sweeps.toggle(lastNumber(key), value, sign);
     else if (kind === SIDE.FORMER)
       this.places.placeDormant(placeIn(key), 1, lastNumber(key, 3), sign);
@@ -248,11 +316,13 @@ export class Jobs {
     } else if (kind === SIDE.TOMBSTONE) this.places.count(lastNumber(key, 2), sign);
   }
 
-  #index(old: Job | undefined, job: Job | undefined, bytesBefore: number): void {
+  #index(old: Job | undefined, job: Job | undefined): void {
     const either = (old ?? job)!;
-    const { tenant, id, rowBytes } = either;
-    if (old === undefined) this.byId.set(jobIdKey(tenant, id), serialKey(either.serial));
-    if (job === undefined) this.byId.delete(jobIdKey(tenant, id));
+    const { tenant, rowBytes } = either;
+    const bytesBefore = this.#budget.usedBytes;
+    const had = old ? memoryBytes(old) : 0;
+    const has = job ? memoryBytes(job) : 0;
+    this.#budget.usedBytes += has - had;
     // The side rows of a job are written before its record, and removed after it.
     const sideBytes =
       old?.queue === job?.queue
@@ -261,8 +331,8 @@ export class Jobs {
     this.lists.update(
       old,
       job,
-      old ? recordBytes(old) + sideBytes : 0,
-      job ? recordBytes(job) + sideBytes : 0,
+      old ? had + indexBytes(old) + sideBytes : 0,
+      job ? has + indexBytes(job) + sideBytes : 0,
     );
     this.places.update(old, job);
     this.unrefusedBytes += reportedBytes(job) - reportedBytes(old);

@@ -1,14 +1,18 @@
 // Every change of a record passes here, so that its version, its deadline and its side rows follow.
 
 import { assert, encodeUtf8 } from '@queen-ts/base';
+import { versionOfCapability } from '@queen-ts/protocol';
 import type { JobReport, JobState } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { KvState } from '../../kv/state.ts';
-import { dataBytes, withStoredData } from './data.ts';
+import type { FoundInArchive } from '../archive/state.ts';
+import { addSerial, vacate } from '../archive/pages.ts';
+import { dataBytes, loadData, storeData, withLoadedData, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
 import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
+import { mayBecome, phaseOf } from './phases.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -16,19 +20,22 @@ import {
   hasFailedWithOther,
   hasFlag,
   hasMessageRow,
-  isHeldJob,
+  isCancelledJob,
+  isNamed,
   isOpenState,
   isPending,
   isSuspended,
   isWithheld,
+  jobExpiryUs,
 } from './record.ts';
-import type { Job } from './record.ts';
+import type { Job, JobDraft } from './record.ts';
 import { fitProgress, fitResult } from './room.ts';
 import { plainError } from './secrets.ts';
 import { Jobs } from './state.ts';
-import { mayBecome } from './transitions.ts';
 
 const US_PER_SECOND = 1_000_000;
+
+const ARCHIVE_VERSION = versionOfCapability('jobArchive');
 
 /** How long an acked job waits for the result that its worker has announced. */
 const RESULT_WAIT_US = 60_000_000;
@@ -51,27 +58,25 @@ export interface Acked {
 /** The work of changing a record with its indexes. */
 const JOB_WORK = 2 * WORK.ROW;
 
-/** About what a record and its indexes take beside their texts. */
-export const JOB_BYTES = 208;
-
-type Draft = { -readonly [Name in keyof Job]: Job[Name] };
-
-/** When a record expires, unless it changes or is still needed. */
-export function jobExpiryUs(job: Job): number {
-  const seconds = job.state === 'completed' ? job.keepSeconds : job.ttlSeconds;
-  return job.updatedUs + seconds * US_PER_SECOND;
+/** Whether plain jobs start and end by effects of their own, and finished jobs go to the archive. */
+export function hasArchive({ clusterVersion }: State): boolean {
+  return clusterVersion >= ARCHIVE_VERSION;
 }
 
-function deadlineOf(state: State, job: Job): number {
-  if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
-  if (isSuspended(job)) {
-    if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
-    return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1
-      ? job.updatedUs + REVIEW_US
-      : Infinity;
+function deadlineOf(job: Job): number {
+  switch (phaseOf(job)) {
+    case 'held':
+      return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
+    case 'suspended':
+      if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
+      return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1
+        ? job.updatedUs + REVIEW_US
+        : Infinity;
+    case 'acked':
+      return job.updatedUs + RESULT_WAIT_US;
+    default:
+      return hasStaleLinks(job) ? job.updatedUs : jobExpiryUs(job);
   }
-  if (hasStaleLinks(job)) return job.updatedUs;
-  return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
 }
 
 /** Whether a job has ended for good while it was waiting for others. */
@@ -79,29 +84,84 @@ export function hasStaleLinks(job: Job): boolean {
   return job.blockers > 0 && !isOpenState(job.state) && !hasFailedWithOther(job);
 }
 
-/** Replaces the current record `old` by `wanted`, or removes it. Returns the record as it is stored. */
+/**
+ * Replaces the current record `old` by `wanted`, or removes it. Returns the record as it is stored. An archived job
+ * comes back into memory.
+ */
 export function storeJob<J extends Job | undefined>(
   context: PlanContext,
   old: Job | undefined,
   wanted: J,
-  deadlineUs = wanted && deadlineOf(context.state, wanted),
+  deadlineUs = wanted && deadlineOf(wanted),
 ): J {
-  const { state } = context;
-  const jobs = state.feature(Jobs);
+  const jobs = context.state.feature(Jobs);
   assert(
-    !old || !wanted || isPending(old) || mayBecome(old.state, wanted.state),
-    () => `a job that is ${old!.state} becomes ${wanted!.state}`,
+    !old || !wanted || mayBecome(old, wanted),
+    () =>
+      `a job goes from ${phaseOf(old!)} (${old!.state}) to ${phaseOf(wanted!)} (${wanted!.state})`,
   );
-  const job = wanted && withStoredData(context, old, wanted);
-  const row = job && encodeJob(job);
-  const dueUs = deadlineUs === Infinity ? undefined : deadlineUs;
-  chargeWork(state, JOB_WORK + (row?.length ?? 0) * WORK.BYTE);
-  const change = { old, job, dueUs, row };
-  jobs.planned = change;
-  if (old && row) context.noteCopy(row.length);
-  context.emit({ kind: 'jobChange', bytes: encodeChange(change, row) });
+  const isArchived = old !== undefined && jobs.rows.rowOf(old.serial) === 0;
+  const archived = isArchived ? jobs.archive.withId(old.tenant, old.id)! : undefined;
+  const job = archived
+    ? wanted &&
+      writeJob(context, undefined, unarchived(context, archived, old!, wanted), deadlineUs)
+    : writeJob(context, old, wanted, deadlineUs);
+  if (archived) vacate(context, archived.page, [archived.slot]);
   if (old !== undefined && jobs.side.count > 0) updateSideRows(context, old, job);
   return job as J;
+}
+
+function writeJob(
+  context: PlanContext,
+  old: Job | undefined,
+  wanted: Job | undefined,
+  deadlineUs: number | undefined,
+): Job | undefined {
+  const { state } = context;
+  const job = wanted && withStoredData(context, old, wanted);
+  const row = job && encodeJob(job);
+  chargeWork(state, JOB_WORK + (row?.length ?? 0) * WORK.BYTE);
+  const change = { old, job, dueUs: deadlineUs === Infinity ? undefined : deadlineUs, row };
+  state.feature(Jobs).planned = change;
+  if (old && row) context.noteCopy(row.length);
+  context.emit({ kind: 'jobChange', bytes: encodeChange(change) });
+  return job;
+}
+
+/** Gives an archived job its side rows back, and returns its next record without addresses in the page. */
+function unarchived(context: PlanContext, archived: FoundInArchive, old: Job, wanted: Job): Job {
+  const { state } = context;
+  const { side } = state.feature(Jobs);
+  const { tenant, serial, alias } = old;
+  for (const [kind, list] of [
+    [SIDE.DEPENDENCIES, archived.dependencies],
+    [SIDE.CHILDREN, archived.children],
+  ] as const)
+    if (list !== undefined)
+      setSide(
+        context,
+        sideKey(tenant, kind, serial),
+        storeData(context, serial, loadData(state, list)),
+      );
+  if (alias && side.get(sideKey(tenant, SIDE.ALIAS, ...alias)) === undefined)
+    keepLink(context, sideKey(tenant, SIDE.ALIAS, ...alias), old);
+  // Tombstones go on standing for the places of a cancelled job.
+  const places = isCancelledJob(old) && wanted.places === old.places ? [] : wanted.places;
+  for (const { queue, partition, offset } of places) {
+    const key = sideKey(tenant, SIDE.FORMER, serial, queue, partition, offset);
+    if (side.get(key) !== undefined) setSide(context, key);
+  }
+  return { ...withLoadedData(state, wanted), places, flags: wanted.flags | JOB_FLAG.NAMED };
+}
+
+/** The serial of a job that a list is about to name, or 0. From now on `Jobs.get` finds the job wherever it is. */
+export function nameJob(context: PlanContext, tenant: string, id: string): number {
+  const jobs = context.state.feature(Jobs);
+  const job = jobs.find(tenant, id);
+  if (job === undefined || isNamed(job)) return job?.serial ?? 0;
+  if (jobs.rows.rowOf(job.serial) !== 0) setFlag(context, job, JOB_FLAG.NAMED);
+  else addSerial(context, jobs.archive.withId(tenant, id)!.page, job.serial);
+  return job.serial;
 }
 
 function updateSideRows(context: PlanContext, old: Job, job: Job | undefined): void {
@@ -171,8 +231,8 @@ export function keepLink(
 
 /** The record after a change that clients see. */
 export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
-  const job: Draft = { ...old };
-  job.version = state.feature(KvState).nextVersion;
+  const job: JobDraft = { ...old };
+  if (!hasArchive(state)) job.version = state.feature(KvState).nextVersion;
   job.updatedUs = state.nowUs;
   Object.assign(job, change);
   const isOpen = isOpenState(job.state);
@@ -201,7 +261,7 @@ export function storeProgress(context: PlanContext, old: Job, json: string | und
   const { state } = context;
   const job = changedJob(state, old, { progress: fitProgress(context, old, json) });
   const promisedUs = awaitsResult(old) ? state.feature(Jobs).deadlineOf(old) : 0;
-  return storeJob(context, old, job, Math.max(promisedUs, deadlineOf(state, job)));
+  return storeJob(context, old, job, Math.max(promisedUs, deadlineOf(job)));
 }
 
 /** Ends a job for a cause that the broker names. */

@@ -8,7 +8,7 @@ import type {
   Refused,
   TransactionCommand,
 } from '@queen-ts/protocol';
-import { mintedJobId, SEALING, shown } from '@queen-ts/protocol';
+import { JOB_LIMITS, mintedJobId, SEALING, shown } from '@queen-ts/protocol';
 import { refusePaused } from '../../../messaging/push/paused.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { encryptionRequired, missingKey } from '../../../messaging/push/sealing.ts';
@@ -32,12 +32,11 @@ import { INLINE_BYTES_MAX } from '../records/data.ts';
 import { jobIdsOfPush, refuseRememberedId } from './message.ts';
 import { rowNamed } from '../places.ts';
 import type { Job } from '../records/record.ts';
-import { SHORT_RESULT_BYTES } from '../records/size.ts';
+import { JOB_BYTES, SHORT_RESULT_BYTES } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
 import { Submitter, jobOfAlias } from './names.ts';
 import { Submission } from './submit.ts';
 import type { Found } from './submit.ts';
-import { JOB_BYTES } from '../records/write.ts';
 
 /** What a side row takes beside its tenant and value. */
 const SIDE_BYTES = 48;
@@ -45,6 +44,15 @@ const SIDE_BYTES = 48;
 /** What a dependency takes in its job's list beside its id, and what a key takes in its index. */
 const LISTED_BYTES = 22;
 const KEY_BYTES = 64;
+
+/** How many pages of the archive one request may read. Only dependencies can need as many. */
+const PAGE_READS_MAX = 2 * JOB_LIMITS.perRequest;
+
+const TOO_MANY_READS: Refused = {
+  kind: 'refused',
+  code: 'too_large',
+  message: 'the jobs of this request depend on too many jobs that ended long ago: split it',
+};
 
 /** Plans `POST /jobs`, whose items fail each by itself. */
 export function planJobs(context: PlanContext, command: JobsCommand): JobsOutcome | Refused {
@@ -66,7 +74,10 @@ export function prepareJobs(
   const { isAtomic } = admission;
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
   const refused: JobsOutcome['refused'][number][] = [];
+  const { archive } = context.state.feature(Jobs);
+  const readsMax = archive.reads + PAGE_READS_MAX;
   for (const [position, item] of command.items.entries()) {
+    if (archive.reads > readsMax) return TOO_MANY_READS;
     const refusal = admission.add(position, item, ids[position]!);
     if (refusal === undefined) continue;
     admission.refusedIds.add(ids[position]!);
@@ -289,7 +300,8 @@ class Admission {
     const { dependsOn, group = '', key = '' } = item;
     const { tenant } = this.#context.scope;
     const names =
-      2 * (id.length + tenant.length) +
+      id.length +
+      tenant.length +
       utf8Size(item.queue) +
       utf8Size(item.partition) +
       utf8Size(group) +

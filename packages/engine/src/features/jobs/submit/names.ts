@@ -14,15 +14,13 @@ import { Jobs } from '../records/state.ts';
 /** Records from before cluster version 7 do not tell submitters apart, so a caller may have to pass those of others. */
 const SEARCHED_MAX = 64;
 
-export function aliasKey(
+/** The numbers of the `ALIAS` row for an item's transaction id. */
+export function aliasOf(
   { state, tenant }: Scope,
   { queue, partition, transactionId }: JobItem,
-): Uint8Array {
-  return sideKey(
-    tenant,
-    SIDE.ALIAS,
-    ...hashOfNames(state, tenant, queue, partition, transactionId!),
-  );
+): Job['alias'] {
+  if (transactionId === undefined) return undefined;
+  return hashOfNames(state, tenant, queue, partition, transactionId);
 }
 
 /** Undefined unless a repeat of the item can be recognised only by its id. */
@@ -42,14 +40,15 @@ export function mergedKey(
 
 /** The job that an earlier submit to the partition got for this transaction id, or for this follow-up's id. */
 export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
-  const key = item.transactionId === undefined ? mergedKey(scope, item) : aliasKey(scope, item);
+  const alias = aliasOf(scope, item);
+  const key = alias ? sideKey(scope.tenant, SIDE.ALIAS, ...alias) : mergedKey(scope, item);
   if (key === undefined) return undefined;
   const jobs = scope.state.feature(Jobs);
   // The rows of cluster version 7 last for ten minutes after the upgrade.
-  const row =
-    jobs.side.get(key) ??
-    (item.transactionId === undefined ? jobs.side.get(mergedKey(scope, item, 7)!) : undefined);
-  const job = row && jobs.get(lastNumber(row.value));
+  const row = jobs.side.get(key) ?? (alias ? undefined : jobs.side.get(mergedKey(scope, item, 7)!));
+  const job = row
+    ? jobs.get(lastNumber(row.value))
+    : alias && jobs.archive.withAlias(scope.tenant, alias);
   return job !== undefined && job.state !== 'erased' && mayUseJob(scope, job, 'see')
     ? job
     : undefined;

@@ -9,15 +9,15 @@ import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { withDependencies } from '../dependencies/links.ts';
-import { numbersKey } from '../records/keys.ts';
+import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } from './message.ts';
 import { JOB_FLAG, flagsWithPriority, isOpenState, newJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { changedJob, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
+import { changedJob, hasArchive, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
 import { CatchUp } from '../catch-up.ts';
-import { aliasKey, jobOfAlias, mergedKey } from './names.ts';
+import { aliasOf, jobOfAlias, mergedKey } from './names.ts';
 import type { Submitter } from './names.ts';
 
 /** How long the repeat of a merged follow-up is recognised. It must not replace a newer payload. */
@@ -102,17 +102,20 @@ export class Submission {
       return;
     }
     const queue = ensureQueue(context, item.queue);
-    let job = newJob(
+    const draft = newJob(
       { serial: this.#serial++, tenant: scope.tenant, id, submittedUs: state.nowUs },
       item,
     );
-    const flags =
+    draft.flags =
       this.#submitter.flagIn(item.queue) |
       (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0) |
       (after === undefined ? 0 : JOB_FLAG.TOLERANT) |
       flagsWithPriority(0, item.priority);
-    if (flags + this.#submitter.hash > 0) job = { ...job, flags, submitter: this.#submitter.hash };
-    if (this.#parent) job = { ...job, parent: this.#parent.serial, parentStep: this.#parent.step };
+    draft.submitter = this.#submitter.hash;
+    draft.parent = this.#parent?.serial ?? 0;
+    draft.parentStep = this.#parent?.step ?? 0;
+    draft.alias = hasArchive(state) ? aliasOf(scope, item) : undefined;
+    let job: Job = draft;
     if (after !== undefined) job = withDependencies(context, job, [after.id]);
     if (item.dependsOn.length > 0)
       job = withDependencies(
@@ -178,7 +181,8 @@ export class Submission {
   }
 
   #alias(item: JobItem, job: Job): void {
-    if (item.transactionId !== undefined)
-      keepLink(this.#context, aliasKey(this.#context.scope, item), job);
+    const { scope } = this.#context;
+    const alias = aliasOf(scope, item);
+    if (alias) keepLink(this.#context, sideKey(scope.tenant, SIDE.ALIAS, ...alias), job);
   }
 }

@@ -1,0 +1,200 @@
+// The archive: finished jobs on disk (ADR 0112). Three tables are replicated: the pages, their filters and the hash
+// index. The other indexes follow from the pages.
+
+import { cloneBytes } from '@queen-ts/base';
+import { JOB_STATES } from '@queen-ts/protocol';
+import type { EffectOf } from '@queen-ts/protocol';
+import { StateBudget } from '../../../state/state-budget.ts';
+import type { State } from '../../../state/state.ts';
+import { WORK, chargeWork } from '../../../state/work.ts';
+import { OrderedTable } from '../../../tables/ordered-table.ts';
+import { SortedRows } from '../../../tables/sorted-rows.ts';
+import { addTo } from '../../../tables/sums.ts';
+import { hashOfId, hashOfSerial, lastNumber, serialKey } from '../records/keys.ts';
+import type { JobLists } from '../records/lists.ts';
+import type { Job } from '../records/record.ts';
+import { ENTRY_BYTES, HashIndex, PAGE_PERIOD } from './hash-index.ts';
+import { archivedIn, decodePage, isVacated, mayHold, readSlots, slotsRangeOf } from './page.ts';
+import type { ArchivedJob, JobPage, Slot } from './page.ts';
+
+/** About what the rows of a page take, beside its queue's name and its filter. */
+const PAGE_BYTES = 224;
+
+/** How many pages stay decoded. The jobs of one request often share theirs. */
+const READ_PAGES_MAX = 8;
+
+/** A job with its place in the archive. */
+export interface FoundInArchive extends ArchivedJob {
+  readonly page: JobPage;
+  readonly slot: Slot;
+}
+
+/** What the archive shares with the jobs in memory. */
+interface Accounts {
+  readonly lists: JobLists;
+  readonly bytesByTenant: Map<string, number>;
+  readonly loggedBytes: Map<string, number>;
+}
+
+export class JobArchive {
+  /** By number. A row's deadline is when jobs of its page expire, or when the page is written again. */
+  readonly pages: OrderedTable;
+  readonly filters: OrderedTable;
+  readonly hashes: HashIndex;
+  /** (list, position of the state, last serial, first serial, number), for the list of the queue and of the tenant. */
+  readonly bySerial: SortedRows;
+  /** (list of the queue, number). */
+  readonly byNumber: SortedRows;
+  /** (list of the queue, earliest end, number). */
+  readonly byAge: SortedRows;
+  lastNumber = 0;
+  /** How many pages this node has read. */
+  reads = 0;
+  /** The pages that were read last, the latest first. */
+  #read: (readonly [page: JobPage, slots: readonly Slot[]])[] = [];
+  readonly #state: State;
+  readonly #accounts: Accounts;
+
+  constructor(state: State, accounts: Accounts) {
+    const budget = state.feature(StateBudget);
+    this.#state = state;
+    this.#accounts = accounts;
+    this.pages = new OrderedTable(budget);
+    this.filters = new OrderedTable(budget);
+    this.hashes = new HashIndex(budget);
+    this.bySerial = new SortedRows(5, budget);
+    this.byNumber = new SortedRows(2, budget);
+    this.byAge = new SortedRows(3, budget);
+  }
+
+  get isEmpty(): boolean {
+    return this.pages.count === 0;
+  }
+
+  page(number: number): JobPage | undefined {
+    const row = this.pages.get(serialKey(number));
+    return row && decodePage(number, row.value);
+  }
+
+  /** Whether a page may have jobs under the hash of a partition's name, or of a parent's serial. */
+  mayHold(number: number, hash: number): boolean {
+    const filter = this.filters.get(serialKey(number))?.value;
+    return filter !== undefined && mayHold(filter, hash);
+  }
+
+  /** The slots of a page, vacated ones included. It reads the disk. */
+  allSlots(page: JobPage): readonly Slot[] {
+    const { entryIndex: index, blockStart } = page;
+    const known = this.#read.find(
+      ([it]) => it.entryIndex === index && it.blockStart === blockStart,
+    );
+    if (known !== undefined) return known[1];
+    const slots = readSlots(cloneBytes(this.#state.payload.payload(slotsRangeOf(page))));
+    this.reads += 1;
+    chargeWork(this.#state, WORK.LOG_READ + slots.length / 8);
+    this.#read = [[page, slots], ...this.#read.slice(0, READ_PAGES_MAX - 1)];
+    return slots;
+  }
+
+  /** The slots of a page's jobs. */
+  slots(page: JobPage): Slot[] {
+    return this.allSlots(page).filter((it) => !isVacated(page, it));
+  }
+
+  withId(tenant: string, id: string, hash?: number): FoundInArchive | undefined {
+    if (this.isEmpty) return undefined;
+    const idHash = hash ?? hashOfId(this.#state, tenant, id);
+    return this.#find(idHash, tenant, (it) => it.idHash === idHash).find(
+      ({ job }) => job.id === id,
+    );
+  }
+
+  /** It finds only the jobs that a row may name by their serials: see `needsSerial`. */
+  withSerial(serial: number): Job | undefined {
+    if (this.isEmpty) return undefined;
+    const hash = hashOfSerial(this.#state, serial);
+    return this.#find(hash, undefined, (it) => it.serial === serial)[0]?.job;
+  }
+
+  /** The newest job that was submitted with the transaction id of these hashes. */
+  withAlias(tenant: string, alias: NonNullable<Job['alias']>): Job | undefined {
+    if (this.isEmpty) return undefined;
+    const hash = hashOfAlias(alias);
+    return this.#find(hash, tenant, (it) => it.aliasHash === hash)
+      .flatMap(({ job }) => (job.alias!.every((it, i) => it === alias[i]) ? job : []))
+      .toSorted((a, b) => b.serial - a.serial)[0];
+  }
+
+  /** Changes the tables. `Jobs` takes the page's jobs out of memory. */
+  apply({ number, value, dueUs, filter, added, removed }: EffectOf<'jobPage'>): void {
+    const key = serialKey(number);
+    const [old, page] = [this.page(number), value && decodePage(number, value)];
+    const oldFilterBytes = this.filters.get(key)?.value.length ?? 0;
+    for (const hash of removed) this.hashes.delete(hash, number);
+    for (const hash of added) this.hashes.add(hash, number);
+    if (value === undefined) for (const table of [this.pages, this.filters]) table.delete(key);
+    else this.pages.set(key, value, dueUs);
+    if (filter !== undefined) this.filters.set(key, filter);
+    if (old !== undefined) this.#index(old, -1);
+    // The new row is counted first, so that the queue keeps its list.
+    if (page !== undefined) this.#count(page, filter?.length ?? oldFilterBytes, 1);
+    if (old !== undefined) this.#count(old, oldFilterBytes, -1);
+    if (page !== undefined) this.#index(page, 1);
+    if (old && (old.entryIndex !== page?.entryIndex || old.blockStart !== page.blockStart))
+      this.#state.releaseRecord(old.blockSize);
+    this.lastNumber = Math.max(this.lastNumber, number);
+  }
+
+  /** Loads rows of a checkpoint. The filters come before the pages. */
+  load({ table, rows }: EffectOf<'jobArchiveRows'>): void {
+    if (table === 'hashes') return this.hashes.table.load(rows);
+    if (table === 'filters') return this.filters.load(rows);
+    this.pages.load(rows, ({ key, value }) => {
+      const page = decodePage(lastNumber(key), value);
+      this.#count(page, this.filters.get(key)!.value.length, 1);
+      this.#index(page, 1);
+    });
+  }
+
+  #find(
+    hash: number,
+    tenant: string | undefined,
+    isWanted: (slot: Slot) => boolean,
+  ): FoundInArchive[] {
+    const found: FoundInArchive[] = [];
+    for (const low of this.hashes.pagesOf(hash)) {
+      for (let number = low; number <= this.lastNumber; number += PAGE_PERIOD) {
+        const page = this.page(number);
+        if (page === undefined || page.tenant !== (tenant ?? page.tenant)) continue;
+        const slots = this.allSlots(page).filter((it) => isWanted(it) && !isVacated(page, it));
+        found.push(...slots.map((slot) => ({ page, slot, ...archivedIn(slot) })));
+      }
+    }
+    return found;
+  }
+
+  #count(page: JobPage, filterBytes: number, sign: number): void {
+    const { lists, bytesByTenant, loggedBytes } = this.#accounts;
+    const bytes = PAGE_BYTES + page.queue.length + filterBytes + page.hashCount * ENTRY_BYTES;
+    lists.countArchived(page, sign * page.count, sign * bytes);
+    addTo(bytesByTenant, page.tenant, sign * bytes);
+    addTo(loggedBytes, page.tenant, sign * page.blockSize);
+  }
+
+  #index(page: JobPage, change: number): void {
+    const { number, firstSerial, lastSerial } = page;
+    const { list, all } = this.#accounts.lists.tallyOf(page)!;
+    for (const it of [list, all.list])
+      this.bySerial.toggle(
+        [it, JOB_STATES.indexOf(page.state), lastSerial, firstSerial, number],
+        change,
+      );
+    this.byNumber.toggle([list, number], change);
+    this.byAge.toggle([list, page.oldestUs, number], change);
+  }
+}
+
+/** The entry of an alias in the hash index. It is never 0. */
+export function hashOfAlias([first]: NonNullable<Job['alias']>): number {
+  return first >>> 0 || 1;
+}

@@ -1,0 +1,334 @@
+// The jobs in memory, each a row of typed columns. A row points to the bytes of its record as it was last written. The
+// start and the completion of a plain job change only columns, which then override those bytes.
+
+import { JOB_STATES } from '@queen-ts/protocol';
+import type { JobState } from '@queen-ts/protocol';
+import { ByteArena } from '../../../tables/byte-arena.ts';
+import { hashPair } from '../../../tables/hash.ts';
+import { PackedRows } from '../../../tables/packed-rows.ts';
+import { RowAllocator } from '../../../tables/row-allocator.ts';
+import { RowTable, homeOf } from '../../../tables/row-table.ts';
+import { SortedRows } from '../../../tables/sorted-rows.ts';
+import { TEXT, decodeJob, encodeJob, hasText, isPlain, tenantText } from './record.ts';
+import type { Job, JobDraft } from './record.ts';
+
+/** The arena reuses no larger record. Such a record has a buffer of its own. */
+const ARENA_BYTES_MAX = 1000;
+const OUTSIDE_ARENA = 0xffff_ffff;
+
+/** The bits of the column `head` above the position of the state. */
+const HEAD = { STATE: 0xf, PLAIN: 16, HAS_GROUP: 32, CHANGED: 64 } as const;
+
+const [RUNNING, COMPLETED] = [JOB_STATES.indexOf('running'), JOB_STATES.indexOf('completed')];
+
+/** How many decoded records are kept. A power of two. */
+const DECODED_MAX = 256;
+
+/** The bytes of a record, with the deadline of its row. */
+export interface StoredJob {
+  readonly serial: number;
+  readonly record: Uint8Array;
+  readonly deadlineUs: number;
+}
+
+/** What the completion of a plain job changes. */
+export interface Completion {
+  readonly flags: number;
+  readonly acker: number;
+  readonly result: Uint8Array | undefined;
+}
+
+/** The rows, or a snapshot of them. */
+class Columns {
+  readonly rows = new PackedRows();
+  /** 0 in a free row. */
+  readonly serial = this.rows.f64();
+  /** 0 for none. */
+  readonly deadlineUs = this.rows.f64();
+  readonly startedUs = this.rows.f64();
+  readonly updatedUs = this.rows.f64();
+  readonly head = this.rows.u32();
+  readonly flags = this.rows.u32();
+  readonly attempts = this.rows.u32();
+  readonly keepSeconds = this.rows.u32();
+  readonly idHash = this.rows.u32();
+  /** Refs in the arena. */
+  readonly record = this.rows.u32();
+  readonly result = this.rows.u32();
+  readonly runner = this.rows.u48();
+  readonly acker = this.rows.u48();
+  arena = new ByteArena();
+  large = new Map<number, Uint8Array>();
+
+  /** A view. */
+  bytesOf(row: number): Uint8Array {
+    const ref = this.record.get(row);
+    return ref === OUTSIDE_ARENA ? this.large.get(row)! : this.#view(ref);
+  }
+
+  decode(row: number): Job {
+    const job: JobDraft = decodeJob(this.serial.get(row), this.bytesOf(row));
+    const head = this.head.get(row);
+    if ((head & HEAD.CHANGED) === 0) return job;
+    const result = this.result.get(row);
+    job.state = JOB_STATES[head & HEAD.STATE]!;
+    job.flags = this.flags.get(row);
+    job.attempts = this.attempts.get(row);
+    job.runner = this.runner.get(row);
+    job.acker = this.acker.get(row) || undefined;
+    job.startedUs = this.startedUs.get(row);
+    job.updatedUs = this.updatedUs.get(row);
+    job.finishedUs = job.state === 'completed' ? job.updatedUs : 0;
+    job.result = result === 0 ? undefined : this.#view(result).slice();
+    return job;
+  }
+
+  /** The result is valid until the next call. */
+  stored(row: number): StoredJob {
+    const isChanged = (this.head.get(row) & HEAD.CHANGED) !== 0;
+    return {
+      serial: this.serial.get(row),
+      record: isChanged ? encodeJob(this.decode(row)) : this.bytesOf(row),
+      deadlineUs: this.deadlineUs.get(row) || Infinity,
+    };
+  }
+
+  *liveRows(): Generator<number> {
+    for (let row = 1; row < this.rows.rowCount; row += 1) if (this.serial.get(row) !== 0) yield row;
+  }
+
+  #view(ref: number): Uint8Array {
+    const start = this.arena.startOf(ref);
+    return this.arena.chunkOf(ref).subarray(start, start + this.arena.lengthOf(ref));
+  }
+}
+
+/** The rows at one moment. */
+export interface FrozenJobs extends Pick<Columns, 'stored' | 'liveRows' | 'serial'> {
+  release(): void;
+}
+
+/** Row 0 stands for none. */
+export class JobRows {
+  /** The size of all records as they were last written. */
+  recordBytes = 0;
+  readonly #columns = new Columns();
+  readonly #allocator = new RowAllocator();
+  readonly #bySerial = new RowTable();
+  readonly #byId = new RowTable();
+  /** (deadline, serial). */
+  readonly #deadlines = new SortedRows(2);
+  /** By the low bits of the row. One command often reads a job several times. */
+  readonly #decoded = Array.from({ length: DECODED_MAX }, (): Job | undefined => undefined);
+
+  get count(): number {
+    return this.#allocator.liveCount;
+  }
+
+  /** The rows that have memory, free ones included. */
+  get allocatedCount(): number {
+    return this.#allocator.highWater;
+  }
+
+  /** The earliest deadline, or Infinity. */
+  get nextDeadlineUs(): number {
+    return this.#deadlines.first([])?.[0] ?? Infinity;
+  }
+
+  /** The job with that deadline. */
+  get nextDue(): Job {
+    return this.get(this.rowOf(this.#deadlines.first([])![1]!));
+  }
+
+  rowOf(serial: number): number {
+    const hash = hashOfSerial(serial);
+    const { slots, slotCount } = this.#bySerial.segmentOf(hash);
+    for (let slot = homeOf(hash, slotCount); ; slot = slot + 1 === slotCount ? 0 : slot + 1) {
+      const row = slots[slot * 2 + 1]!;
+      if (row === 0 || (slots[slot * 2] === hash && this.serialOf(row) === serial)) return row;
+    }
+  }
+
+  rowOfId(hash: number, tenant: string, id: string): number {
+    const { slots, slotCount } = this.#byId.segmentOf(hash);
+    for (let slot = homeOf(hash, slotCount); ; slot = slot + 1 === slotCount ? 0 : slot + 1) {
+      const row = slots[slot * 2 + 1]!;
+      if (row === 0) return 0;
+      if (slots[slot * 2] !== hash) continue;
+      const record = this.#columns.bytesOf(row);
+      if (hasText(record, TEXT.ID, id) && hasText(record, TEXT.TENANT, tenantText(tenant)))
+        return row;
+    }
+  }
+
+  get(row: number): Job {
+    const known = this.#decoded[row & (DECODED_MAX - 1)];
+    if (known?.serial === this.serialOf(row)) return known;
+    return (this.#decoded[row & (DECODED_MAX - 1)] = this.#columns.decode(row));
+  }
+
+  /** All jobs, in no order. They may change between two. */
+  *jobs(): Generator<Job> {
+    for (const row of this.#columns.liveRows()) yield this.#columns.decode(row);
+  }
+
+  serialOf(row: number): number {
+    return this.#columns.serial.get(row);
+  }
+
+  stateOf(row: number): JobState {
+    return JOB_STATES[this.#columns.head.get(row) & HEAD.STATE]!;
+  }
+
+  flagsOf(row: number): number {
+    return this.#columns.flags.get(row);
+  }
+
+  idHashOf(row: number): number {
+    return this.#columns.idHash.get(row);
+  }
+
+  updatedUsOf(row: number): number {
+    return this.#columns.updatedUs.get(row);
+  }
+
+  deadlineOf(row: number): number {
+    return this.#columns.deadlineUs.get(row) || Infinity;
+  }
+
+  sizeOf(row: number): number {
+    return this.#columns.bytesOf(row).length;
+  }
+
+  namesGroup(row: number): boolean {
+    return (this.#columns.head.get(row) & HEAD.HAS_GROUP) !== 0;
+  }
+
+  /** Whether a row is a plain job that this group may run. */
+  isPlainFor(row: number, group: string): boolean {
+    if ((this.#columns.head.get(row) & HEAD.PLAIN) === 0) return false;
+    return !this.namesGroup(row) || hasText(this.#columns.bytesOf(row), TEXT.GROUP, group);
+  }
+
+  /** Adds a row, which {@link write} must fill next. */
+  add(serial: number, idHash: number): number {
+    const columns = this.#columns;
+    const row = this.#allocator.allocate();
+    columns.rows.ensure(row + 1);
+    columns.serial.set(row, serial);
+    columns.idHash.set(row, idHash);
+    this.#bySerial.insert(hashOfSerial(serial), row);
+    this.#byId.insert(idHash, row);
+    return row;
+  }
+
+  /** @param record the encoded `job`. It is copied. */
+  write(row: number, job: Job, record: Uint8Array, deadlineUs: number): void {
+    const columns = this.#columns;
+    const { rows, arena } = columns;
+    const isLarge = record.length > ARENA_BYTES_MAX;
+    this.#release(row);
+    if (isLarge) columns.large.set(row, new Uint8Array(record));
+    this.recordBytes += record.length;
+    const [chunk, start] = [rows.chunkToWrite(row), rows.startOf(row)];
+    const head =
+      JOB_STATES.indexOf(job.state) |
+      (isPlain(job) ? HEAD.PLAIN : 0) |
+      (job.group === undefined ? 0 : HEAD.HAS_GROUP);
+    columns.head.put(chunk, start, head);
+    columns.record.put(chunk, start, isLarge ? OUTSIDE_ARENA : arena.add(record, 0, record.length));
+    columns.flags.put(chunk, start, job.flags);
+    columns.attempts.put(chunk, start, job.attempts);
+    columns.keepSeconds.put(chunk, start, job.keepSeconds);
+    columns.runner.put(chunk, start, job.runner);
+    columns.acker.put(chunk, start, job.acker ?? 0);
+    columns.startedUs.put(chunk, start, job.startedUs);
+    columns.updatedUs.put(chunk, start, job.updatedUs);
+    this.#setDeadline(row, deadlineUs);
+    if (!isPlain(job)) this.#decoded[row & (DECODED_MAX - 1)] = job;
+  }
+
+  delete(row: number): void {
+    this.#release(row);
+    this.#setDeadline(row, Infinity);
+    this.#bySerial.remove(hashOfSerial(this.serialOf(row)), row);
+    this.#byId.remove(this.idHashOf(row), row);
+    this.#columns.serial.set(row, 0);
+    this.#allocator.free(row);
+  }
+
+  /** Delivers a plain job to the group with the number `runner`. */
+  start(row: number, runner: number, nowUs: number): void {
+    const columns = this.#columns;
+    this.#change(row, RUNNING | HEAD.PLAIN, nowUs);
+    columns.attempts.set(row, columns.attempts.get(row) + 1);
+    columns.runner.set(row, runner);
+    columns.startedUs.set(row, nowUs);
+  }
+
+  /** Completes a plain job. */
+  complete(row: number, { flags, acker, result }: Completion, nowUs: number): void {
+    const columns = this.#columns;
+    this.#change(row, COMPLETED, nowUs);
+    columns.flags.set(row, columns.flags.get(row) | flags);
+    columns.acker.set(row, acker);
+    if (result !== undefined) columns.result.set(row, columns.arena.add(result, 0, result.length));
+    this.#setDeadline(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
+  }
+
+  /** A copy without the free rows, whose memory these rows never return. */
+  compacted(): JobRows {
+    const copy = new JobRows();
+    for (const row of this.#columns.liveRows()) {
+      const { serial, record, deadlineUs } = this.#columns.stored(row);
+      copy.write(copy.add(serial, this.idHashOf(row)), this.get(row), record, deadlineUs);
+    }
+    return copy;
+  }
+
+  /** Takes a copy-on-write snapshot. One at a time. */
+  freeze(): FrozenJobs {
+    const { rows, arena, large } = this.#columns;
+    const frozen = Object.assign(new Columns(), { arena, large: new Map(large) });
+    Object.assign(frozen.rows, rows.freeze());
+    arena.freeze();
+    const release = (): void => {
+      rows.thaw();
+      arena.thaw();
+    };
+    return Object.assign(frozen, { release });
+  }
+
+  #change(row: number, head: number, nowUs: number): void {
+    const columns = this.#columns;
+    columns.head.set(row, head | HEAD.CHANGED | (columns.head.get(row) & HEAD.HAS_GROUP));
+    columns.updatedUs.set(row, nowUs);
+    this.#decoded[row & (DECODED_MAX - 1)] = undefined;
+  }
+
+  #setDeadline(row: number, deadlineUs: number): void {
+    const [oldUs, serial] = [this.deadlineOf(row), this.serialOf(row)];
+    if (oldUs === deadlineUs) return;
+    if (oldUs !== Infinity) this.#deadlines.delete([oldUs, serial]);
+    if (deadlineUs !== Infinity) this.#deadlines.add([deadlineUs, serial]);
+    this.#columns.deadlineUs.set(row, deadlineUs === Infinity ? 0 : deadlineUs);
+  }
+
+  /** Frees the bytes of a row, if it has any. */
+  #release(row: number): void {
+    const { arena, large, record, result } = this.#columns;
+    const ref = record.get(row);
+    if (ref === 0) return;
+    this.recordBytes -= ref === OUTSIDE_ARENA ? this.sizeOf(row) : arena.lengthOf(ref);
+    if (ref === OUTSIDE_ARENA) large.delete(row);
+    else arena.free(ref);
+    if (result.get(row) !== 0) arena.free(result.get(row));
+    record.set(row, 0);
+    result.set(row, 0);
+    this.#decoded[row & (DECODED_MAX - 1)] = undefined;
+  }
+}
+
+function hashOfSerial(serial: number): number {
+  return hashPair(0, serial >>> 0, (serial / 2 ** 32) >>> 0);
+}
