@@ -1,6 +1,7 @@
 // The forms of a busy client, through a follower with worker threads: receipts of runs, counted acks, subscriptions.
 
 import { Queen } from '@queen-ts/client';
+import { createTestBroker } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { useFollower } from '../../support/use-broker.ts';
 import { times } from './job-scene.ts';
@@ -123,3 +124,23 @@ test('in pop mode, messages that wait behind stuck handlers go to another worker
   const rest = await parts.queue().batch(200).pop();
   expect([seen.length, rest.length, rest[0]!.redelivered]).toEqual([104, 96, true]);
 });
+
+test.each([
+  [7, 'version=2', 'application/json'],
+  [8, 'version=1', 'application/json'],
+  [8, 'version=2', 'application/x-queen-pop'],
+])(
+  'at cluster version %i, a pop in pop mode that accepts %s gets %s',
+  async (version, asked, type) => {
+    const env = { QUEEN_RAFT_MAX_CLUSTER_VERSION: version };
+    const parts = await scene(2, {}, () => createTestBroker({ env }));
+    await parts.queue().setMode('pop');
+    const { headers } = await parts.broker.fetch(
+      '/api/v1/pop/queue/q?consumerGroup=g&frames=true',
+      {
+        headers: { accept: `application/x-queen-pop; ${asked}` },
+      },
+    );
+    expect(headers.get('content-type')).toContain(type);
+  },
+);

@@ -30,9 +30,7 @@ export async function submitJob<Result>(
       throw new QueenError(submitted.code, submitted.error, { body: submitted });
     span?.end();
     // After a lost response, the repeat of the request finds this call's own job.
-    return submitted.id === id
-      ? new JobHandle(parts, id, true)
-      : new JobHandle(parts, submitted.id, false);
+    return new JobHandle(parts, submitted.id, submitted.id === id);
   } catch (error) {
     span?.end(error);
     throw error;

@@ -156,6 +156,7 @@ export class Subscription {
     if (requestCount >= REQUESTS_MAX) return;
     if (requestCount > 0 && this.#isBusy) {
       this.#cancelBusyWait ??= this.#after(BUSY_WAIT_MS, () => {
+        this.#cancelBusyWait = undefined;
         this.#isBusy = false;
         this.#send();
       });

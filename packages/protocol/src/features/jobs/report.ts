@@ -30,18 +30,16 @@ export function readReport(
   first: number,
   id?: string,
 ): JobReport | Refused {
-  const texts: (string | undefined)[] = [];
   for (let field = first + 1; field < first + REPORT_FIELD_NAMES.length; field += 1) {
-    const start = starts[field]!;
-    if (start >= 0 && ends[field]! - start > JOB_LIMITS.progressBytes) {
+    if (starts[field]! >= 0 && ends[field]! - starts[field]! > JOB_LIMITS.progressBytes) {
       return refuse(
         'payload_too_large',
         `a job's ${REPORT_FIELD_NAMES[field - first]} may have at most ${JOB_LIMITS.progressBytes} bytes as JSON: send a reference to the data`,
       );
     }
-    texts.push(start < 0 ? undefined : decodeText(bytes, start, ends[field]!));
   }
-  const [progress, follows] = texts;
+  const progress = textAt(bytes, starts[first + 1]!, ends[first + 1]!);
+  const follows = textAt(bytes, starts[first + 2]!, ends[first + 2]!);
   const [start, end] = [starts[first]!, ends[first]!];
   const result =
     start < 0
@@ -49,9 +47,14 @@ export function readReport(
       : end - start > JOB_LIMITS.resultBytes
         ? bytes.subarray(start, end)
         : decodeText(bytes, start, end);
-  const resultFollows = follows !== undefined && readBoolean(JSON.parse(follows) ?? false);
+  const resultFollows =
+    follows !== undefined && follows !== 'false' && readBoolean(JSON.parse(follows) ?? false);
   if (resultFollows === undefined) return refuse('bad_body', 'resultFollows must be true or false');
   return { result, progress, resultFollows, id };
+}
+
+function textAt(bytes: Uint8Array, start: number, end: number): string | undefined {
+  return start < 0 ? undefined : decodeText(bytes, start, end);
 }
 
 /** Reads a body with a report. `holder` is its receipt or lease id. Throws BrokerError. */

@@ -135,7 +135,7 @@ export class AckItems {
   #txnUuids = new Uint32Array(ITEMS_INITIAL * ID_WORDS);
   #statuses = new Uint8Array(ITEMS_INITIAL);
   #errors = new Map<number, string>();
-  #reports: Map<number, JobReport> | undefined = undefined;
+  #reports: (JobReport | null)[] | undefined = undefined;
   #receipts: Map<number, SentReceipt> | undefined = undefined;
   /** Of items without a receipt. */
   #delaysMs: Map<number, number> | undefined = undefined;
@@ -238,9 +238,7 @@ export class AckItems {
         errors.size === 0
           ? undefined
           : Array.from({ length: count }, (_, position) => errors.get(position) ?? null),
-      ...(this.#reports && {
-        reports: Array.from({ length: count }, (_, at) => this.#reports!.get(at) ?? null),
-      }),
+      ...(this.#reports && { reports: this.#reportsUpTo(count) }),
       ...(delaysMs && {
         delaysMs: Float64Array.from({ length: count }, (_, at) => delaysMs.get(at) ?? -1),
       }),
@@ -436,12 +434,19 @@ export class AckItems {
     }
     const report = readReport(bytes, spans, FIELD.REPORT, id);
     if ('kind' in report) this.problem ??= report;
-    else (this.#reports ??= new Map()).set(position, report);
+    else this.#reportsUpTo(position).push(report);
+  }
+
+  /** The reports, filled up with null to `count` items. */
+  #reportsUpTo(count: number): (JobReport | null)[] {
+    const reports = (this.#reports ??= []);
+    while (reports.length < count) reports.push(null);
+    return reports;
   }
 
   #statusWithoutField(spans: MemberSpans, start: number): AckStatus {
     const names =
-      this.#reports?.get(this.count - 1)?.id === undefined ? NAMES_AROUND_ITEM : NAMES_AROUND_JOB;
+      this.#reports?.[this.count - 1]?.id === undefined ? NAMES_AROUND_ITEM : NAMES_AROUND_JOB;
     const { scanner } = this;
     if (scanner.needsReview && hintsAtFailure(scanner, start, names)) {
       return ACK_STATUS.UNKNOWN;
