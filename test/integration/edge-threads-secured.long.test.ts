@@ -158,6 +158,21 @@ test('tenants, grants and encryption at rest hold across threads', async () => {
   expect(await filesWith(node.dataDirectory, 'a confidential text')).toEqual([]);
 });
 
+test('they hold for jobs too', async () => {
+  const claims = { tenant: 'c' };
+  const options = { encryptionEnabled: true };
+  const body = JSON.stringify({ jobs: [{ queue: 'q', payload: 'a confidential job' }] });
+  await send('/api/v1/configure', { claims, body: JSON.stringify({ queue: 'q', options }) });
+  await onEveryWorker(() => send('/api/v1/jobs', { claims, body }));
+  const denied = await send('/api/v1/jobs', { claims: { ...claims, queues: ['other'] }, body });
+  const { messages } = JSON.parse((await send('/api/v1/pop/queue/q?batch=100', { claims })).text);
+  expect([denied.status, messages.map(({ data }) => data)]).toEqual([
+    403,
+    Array(CONNECTIONS).fill('a confidential job'),
+  ]);
+  expect(await filesWith(node.dataDirectory, 'a confidential job')).toEqual([]);
+});
+
 test('every worker serves a reloaded certificate', async () => {
   const servedName = async () => (await send('/health')).name;
   const first = await servedName();

@@ -1,7 +1,7 @@
 // The forms of a busy client, through a follower with worker threads: receipts of runs, counted acks, subscriptions.
 
 import { Queen } from '@queen-ts/client';
-import { createTestBroker } from '@queen-ts/server/testing';
+import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { useFollower } from '../../support/use-broker.ts';
 import { times } from './job-scene.ts';
@@ -133,7 +133,7 @@ test.each([
   'at cluster version %i, a pop in pop mode that accepts %s gets %s',
   async (version, asked, type) => {
     const env = { QUEEN_RAFT_MAX_CLUSTER_VERSION: version };
-    const parts = await scene(2, {}, () => createTestBroker({ env }));
+    const parts = await scene(2, {}, () => createTestFollower({ env }));
     await parts.queue().setMode('pop');
     const { headers } = await parts.broker.fetch(
       '/api/v1/pop/queue/q?consumerGroup=g&frames=true',
