@@ -57,6 +57,24 @@ describe('the last release', () => {
     expect(await lock.run(() => 7)).toMatchObject({ acquired: true, value: 7 });
   });
 
+  it('has an SDK that gets the results of jobs in pop mode, also if it asks for frames', async () => {
+    const { Queen } = await import(
+      pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href
+    );
+    const queen = new Queen({ url: broker.client.url, handleSignals: false, framedPop: true });
+    onTestFinished(() => queen.close());
+    const queue = () => queen.queue('jobs').group('g');
+    await queue().create();
+    await queue().setMode('pop');
+    void queue()
+      .concurrency(20)
+      .each()
+      .consume(({ data }) => data);
+    const numbers = Array.from({ length: 100 }, (_, n) => n);
+    const results = numbers.map(async (n) => (await queue().submit(n)).result());
+    expect(await Promise.all(results)).toEqual(numbers);
+  });
+
   it('has a command line that pushes, pops and inspects', async () => {
     const cli = async (line: string) => {
       const args = [
