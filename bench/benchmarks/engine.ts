@@ -9,7 +9,7 @@ export const benchmark = defineBenchmark({
   what: 'speed, memory and stalls of the state engine alone',
   options: {
     only: someOf(Object.keys(SCENARIOS)),
-    size: whole(1_000_000, 'rows of kv-rows and job-records; partitions of reads', 1000),
+    size: whole(1_000_000, 'rows of kv-rows; finished jobs; partitions of reads', 1000),
   },
   quick: '--only=claim-ack,kv-rows,reads --size=2000',
   // Each scenario warms up and takes medians inside its process.

@@ -66,7 +66,7 @@ export const benchmark = defineBenchmark({
     seconds: whole(5, 'length of each measurement'),
     waits: whole(10_000, 'calls of result() that wait'),
     parents: whole(100_000, 'parents that wait for a child'),
-    records: whole(200_000, 'records whose memory is measured'),
+    records: whole(10_000_000, 'finished jobs whose memory and reads are measured'),
   },
   quick: '--seconds=1 --callers=200 --waits=100 --parents=100 --records=1000',
   measure: async (
@@ -113,7 +113,7 @@ export const benchmark = defineBenchmark({
       memory: async (stage) =>
         stage.isOwnBuild
           ? {
-              ...(await measureScenario('job-records', records)),
+              ...(await measureScenario('finished-jobs', records)),
               ...(await measureScenario('job-results', records)),
             }
           : undefined,

@@ -50,6 +50,12 @@ export class Leader {
     return this.#nowUs;
   }
 
+  /** Lets time pass, and does the background work that is then due. */
+  wait(us: number): void {
+    this.#nowUs += us;
+    while (this.engine.nextDeadlineUs() <= this.#nowUs) this.cycle(() => this.engine.planDue());
+  }
+
   /** The first of `count` fresh ids. */
   mint(count: number): Id128 {
     this.#minted += count;

@@ -4,8 +4,8 @@ import type { Values } from '../../runner/figure.ts';
 import { claimAck } from './claim-ack.ts';
 import { entityPopAck } from './entity-pop-ack.ts';
 import { firstContact } from './first-contact.ts';
+import { finishedJobs, jobResults } from './finished-jobs.ts';
 import { fullGc } from './full-gc.ts';
-import { jobRecords, jobResults } from './job-records.ts';
 import { kvRows } from './kv-rows.ts';
 import { dedupMemory, partitionMemory, queueMemory, retainedMemory } from './memory.ts';
 import { partitionCreation } from './partition-creation.ts';
@@ -37,7 +37,7 @@ export const SCENARIOS: Record<string, Scenario> = {
   'wildcard-claim': { run: wildcardClaim },
   'full-gc': { run: fullGc },
   'kv-rows': { run: kvRows, semiSpaceMib: 8 },
-  'job-records': { run: jobRecords, semiSpaceMib: 8 },
+  'finished-jobs': { run: finishedJobs, semiSpaceMib: 8 },
   'job-results': { run: jobResults, semiSpaceMib: 8 },
   'pool-memory': { run: poolMemory, semiSpaceMib: 8 },
   reads: { run: reads },

@@ -217,6 +217,7 @@ export class ByteWriter {
 
   /** Writes a varint size and the UTF-8 of `text`, which must be well formed. */
   string(text: string): void {
+    if (this.#putShortAscii(text)) return;
     assert(text.isWellFormed(), 'string with an unpaired surrogate');
     const size = utf8Size(text);
     this.varint(size);
@@ -237,6 +238,22 @@ export class ByteWriter {
   /** Forgets what was written and keeps the buffer. */
   clear(): void {
     this.#length = 0;
+  }
+
+  /** Nearly every name is such a text, and needs only one pass. Returns false, and writes nothing, for any other. */
+  #putShortAscii(text: string): boolean {
+    const { length } = text;
+    const bytes = this.#bytes;
+    const start = this.#length + 1;
+    if (length >= 0x80 || start + length > bytes.length) return false;
+    for (let i = 0; i < length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit >= 0x80) return false;
+      bytes[start + i] = unit;
+    }
+    bytes[start - 1] = length;
+    this.#length = start + length;
+    return true;
   }
 
   #grow(needed: number): void {

@@ -1,6 +1,6 @@
 // Generated values through the codecs of the engine's rows and records.
 
-import { ByteWriter, utf8Size } from '@queen-ts/base';
+import { ByteReader, ByteWriter, utf8Size } from '@queen-ts/base';
 import { forAll } from '@queen-ts/base/testing/generators';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -35,8 +35,10 @@ test('a job', async () => {
   await forAll(JOB, (job) => {
     const row = encodeJob(job);
     expect(decodeJob(job.serial, row)).toEqual(job);
-    expect(hasText(row, TEXT.ID, job.id)).toBe(Buffer.byteLength(job.id) === job.id.length);
-    expect(hasText(row, TEXT.GROUP, `${job.group ?? ''}x`)).toBe(false);
+    expect(hasText(new ByteReader(row), TEXT.ID, job.id)).toBe(
+      Buffer.byteLength(job.id) === job.id.length,
+    );
+    expect(hasText(new ByteReader(row), TEXT.GROUP, `${job.group ?? ''}x`)).toBe(false);
   });
 });
 

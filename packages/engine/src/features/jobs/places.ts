@@ -1,6 +1,6 @@
 // Relates the places of jobs to partitions and groups.
 
-import { encodeUtf8 } from '@queen-ts/base';
+import { encodeUtf8, putUtf8 } from '@queen-ts/base';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { unsettledRun } from '../../state/handouts.ts';
 import type { GroupAt } from '../../state/job-events.ts';
@@ -17,6 +17,9 @@ const DELIVERY_WRITES = 3;
 /** What such a write takes beside the record. */
 const WRITE_BYTES = 64;
 
+/** Scratch for a partition's name. */
+const NAME = new Uint8Array(256);
+
 /** The place of an offset in the partition at `row`. */
 export function placeAt({ partitions }: State, row: number, offset: number): JobPlace {
   return { queue: partitions.queue.get(row), partition: partitions.number.get(row), offset };
@@ -25,8 +28,9 @@ export function placeAt({ partitions }: State, row: number, offset: number): Job
 /** The row of a partition by its name, or 0. */
 export function rowNamed(state: State, queue: QueueState | undefined, partition: string): number {
   if (queue === undefined) return 0;
-  const name = encodeUtf8(partition);
-  return state.partitions.names.find(queue.number, name, 0, name.length);
+  const name = partition.length * 3 <= NAME.length ? NAME : encodeUtf8(partition);
+  const size = name === NAME ? putUtf8(NAME, 0, partition) : name.length;
+  return state.partitions.names.find(queue.number, name, 0, size);
 }
 
 /** The row of a place's partition, or 0 if the message is gone. */

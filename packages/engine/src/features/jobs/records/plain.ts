@@ -14,6 +14,7 @@ import { JOB_FLAG, readData, writeData } from './record.ts';
 import type { Completion } from './rows.ts';
 import { SHORT_RESULT_BYTES } from './size.ts';
 import { Jobs } from './state.ts';
+import type { PlainRun } from './state.ts';
 import type { Acked } from './write.ts';
 
 /** Planning is synchronous, so all engines of a thread can share this. */
@@ -28,9 +29,9 @@ export interface JobRun {
 }
 
 export function startPlainJob(context: PlanContext, group: GroupState, place: Placed): boolean {
-  if (group.queue.base.isReader || !isPlainAt(context.state, group, place)) return false;
-  emitRun(context, group, place, undefined);
-  return true;
+  const row = group.queue.base.isReader ? 0 : plainRowAt(context.state, group, place);
+  if (row !== 0) emitRun(context, { row, group, place, completion: undefined });
+  return row !== 0;
 }
 
 /** Does what `completeJob` does, if the worker's report is its last and needs no check. */
@@ -46,22 +47,26 @@ export function completePlainJob(
   const isLast = report
     ? report.progress === undefined && (json !== undefined || report.resultFollows !== true)
     : acked?.resultDueUs === undefined;
-  if (!isLast || group.queue.options.encryptionEnabled || !isPlainAt(state, group, place))
-    return false;
+  const row =
+    isLast && !group.queue.options.encryptionEnabled ? plainRowAt(state, group, place) : 0;
+  if (row === 0) return false;
   const bytes = typeof json === 'string' ? encodeUtf8(json) : json;
   if ((bytes?.length ?? 0) > SHORT_RESULT_BYTES && hasQuota(state, group.queue.tenant))
     return false;
-  emitRun(context, group, place, {
+  const completion = {
     flags: bytes ? 0 : JOB_FLAG.BARE,
     acker: bytes ? 0 : (acked?.acker ?? 0),
     result: bytes && storeData(context, place.serial, bytes),
-  });
+  };
+  emitRun(context, { row, group, place, completion });
   return true;
 }
 
-function isPlainAt(state: State, { name }: GroupState, { serial }: Placed): boolean {
+/** The row of the job at a place, if it is plain and the group may run it. Otherwise 0. */
+function plainRowAt(state: State, { name }: GroupState, { serial }: Placed): number {
   const { rows } = state.feature(Jobs);
-  return serial !== 0 && rows.isPlainFor(rows.rowOf(serial), name);
+  const row = serial && rows.rowOf(serial);
+  return row !== 0 && rows.isPlainFor(row, name) ? row : 0;
 }
 
 function hasQuota(state: State, tenant: string): boolean {
@@ -69,20 +74,17 @@ function hasQuota(state: State, tenant: string): boolean {
   return byTenant.has(tenant) || ofFeature.kv.has(tenant);
 }
 
-function emitRun(
-  context: PlanContext,
-  { number }: GroupState,
-  { partition, offset }: Placed,
-  completion: Completion | undefined,
-): void {
+function emitRun(context: PlanContext, run: PlainRun): void {
+  const { group, place, completion } = run;
   const out = WRITER;
   out.clear();
-  out.varint(number);
-  out.varint(partition);
-  out.varint(offset);
+  out.varint(group.number);
+  out.varint(place.partition);
+  out.varint(place.offset);
   if (completion !== undefined) writeData(out, completion.result);
   if (completion?.flags) out.varint(completion.acker);
   chargeWork(context.state, WORK.MESSAGE);
+  context.state.feature(Jobs).plannedRun = run;
   context.emit({ kind: 'jobRun', bytes: out.written() });
 }
 
@@ -101,12 +103,15 @@ export function decodeRun(bytes: Uint8Array): JobRun {
 }
 
 export function applyRun(state: State, bytes: Uint8Array): void {
-  const { group: number, partition, offset, completion } = decodeRun(bytes);
   const jobs = state.feature(Jobs);
+  jobs.applyRun(jobs.plannedRun ?? runOf(state, decodeRun(bytes)));
+}
+
+function runOf(state: State, { group: number, partition, offset, completion }: JobRun): PlainRun {
+  const { rows, places } = state.feature(Jobs);
   const group = state.groups.get(number)!;
   const place = { queue: group.queue.number, partition, offset };
-  const row = jobs.rows.rowOf(jobs.places.serialAt(place));
+  const row = rows.rowOf(places.serialAt(place));
   assert(row !== 0, 'a job to start or complete does not exist');
-  if (completion === undefined) jobs.startPlain(row, group);
-  else jobs.completePlain(row, group, place, completion);
+  return { row, group, place, completion };
 }

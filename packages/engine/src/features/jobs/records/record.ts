@@ -310,14 +310,16 @@ export function tenantText(tenant: string): string {
 }
 
 /** Whether the text at a position of {@link TEXT} in a record is this one. It is false for a text beyond ASCII. */
-export function hasText(record: Uint8Array, position: number, text: string): boolean {
-  const reader = new ByteReader(record, 1, record.length);
-  reader.varint();
-  reader.varint();
-  for (let i = 0; i < position; i += 1) reader.skip(reader.varint());
-  if (reader.varint() !== text.length) return false;
-  for (let i = 0, at = reader.position; i < text.length; i += 1)
-    if (record[at + i] !== text.charCodeAt(i) || record[at + i]! >= 0x80) return false;
+export function hasText(record: ByteReader, position: number, text: string): boolean {
+  record.u8();
+  record.varint();
+  record.varint();
+  for (let i = 0; i < position; i += 1) record.skip(record.varint());
+  if (record.varint() !== text.length) return false;
+  for (let i = 0; i < text.length; i += 1) {
+    const byte = record.u8();
+    if (byte !== text.charCodeAt(i) || byte >= 0x80) return false;
+  }
   return true;
 }
 
@@ -368,7 +370,11 @@ export function encodeJob(job: Job): Uint8Array {
 
 /** The result keeps nothing of `value`. */
 export function decodeJob(serial: number, value: Uint8Array): Job {
-  const reader = new ByteReader(value, 0, value.length);
+  return readJob(serial, new ByteReader(value, 0, value.length));
+}
+
+/** The same from a reader that ends with the record. */
+export function readJob(serial: number, reader: ByteReader): Job {
   const state = JOB_STATES[reader.u8()]!;
   const submittedUs = serial - reader.varint();
   return {

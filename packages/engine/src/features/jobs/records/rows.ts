@@ -1,15 +1,16 @@
 // The jobs in memory, each a row of typed columns. A row points to the bytes of its record as it was last written. The
 // start and the completion of a plain job change only columns, which then override those bytes.
 
+import { ByteReader, cloneBytes } from '@queen-ts/base';
 import { JOB_STATES } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
 import { ByteArena } from '../../../tables/byte-arena.ts';
 import { hashPair } from '../../../tables/hash.ts';
 import { PackedRows } from '../../../tables/packed-rows.ts';
 import { RowAllocator } from '../../../tables/row-allocator.ts';
+import { RowDeadlines } from '../../../tables/row-deadlines.ts';
 import { RowTable, homeOf } from '../../../tables/row-table.ts';
-import { SortedRows } from '../../../tables/sorted-rows.ts';
-import { TEXT, decodeJob, encodeJob, hasText, isPlain, tenantText } from './record.ts';
+import { TEXT, encodeJob, hasText, isPlain, readJob, tenantText } from './record.ts';
 import type { Job, JobDraft } from './record.ts';
 
 /** The arena reuses no larger record. Such a record has a buffer of its own. */
@@ -66,8 +67,16 @@ class Columns {
     return ref === OUTSIDE_ARENA ? this.large.get(row)! : this.#view(ref);
   }
 
+  /** It spares the view that {@link bytesOf} makes. */
+  readerOf(row: number): ByteReader {
+    const ref = this.record.get(row);
+    if (ref === OUTSIDE_ARENA) return new ByteReader(this.large.get(row)!);
+    const start = this.arena.startOf(ref);
+    return new ByteReader(this.arena.chunkOf(ref), start, start + this.arena.lengthOf(ref));
+  }
+
   decode(row: number): Job {
-    const job: JobDraft = decodeJob(this.serial.get(row), this.bytesOf(row));
+    const job: JobDraft = readJob(this.serial.get(row), this.readerOf(row));
     const head = this.head.get(row);
     if ((head & HEAD.CHANGED) === 0) return job;
     const result = this.result.get(row);
@@ -79,7 +88,7 @@ class Columns {
     job.startedUs = this.startedUs.get(row);
     job.updatedUs = this.updatedUs.get(row);
     job.finishedUs = job.state === 'completed' ? job.updatedUs : 0;
-    job.result = result === 0 ? undefined : this.#view(result).slice();
+    job.result = result === 0 ? undefined : cloneBytes(this.#view(result));
     return job;
   }
 
@@ -116,8 +125,7 @@ export class JobRows {
   readonly #allocator = new RowAllocator();
   readonly #bySerial = new RowTable();
   readonly #byId = new RowTable();
-  /** (deadline, serial). */
-  readonly #deadlines = new SortedRows(2);
+  readonly #deadlines = new RowDeadlines(this.#columns.deadlineUs);
   /** By the low bits of the row. One command often reads a job several times. */
   readonly #decoded = Array.from({ length: DECODED_MAX }, (): Job | undefined => undefined);
 
@@ -132,12 +140,12 @@ export class JobRows {
 
   /** The earliest deadline, or Infinity. */
   get nextDeadlineUs(): number {
-    return this.#deadlines.first([])?.[0] ?? Infinity;
+    return this.#deadlines.get(this.#deadlines.first());
   }
 
   /** The job with that deadline. */
   get nextDue(): Job {
-    return this.get(this.rowOf(this.#deadlines.first([])![1]!));
+    return this.get(this.#deadlines.first());
   }
 
   rowOf(serial: number): number {
@@ -155,8 +163,7 @@ export class JobRows {
       const row = slots[slot * 2 + 1]!;
       if (row === 0) return 0;
       if (slots[slot * 2] !== hash) continue;
-      const record = this.#columns.bytesOf(row);
-      if (hasText(record, TEXT.ID, id) && hasText(record, TEXT.TENANT, tenantText(tenant)))
+      if (this.#hasText(row, TEXT.ID, id) && this.#hasText(row, TEXT.TENANT, tenantText(tenant)))
         return row;
     }
   }
@@ -193,11 +200,13 @@ export class JobRows {
   }
 
   deadlineOf(row: number): number {
-    return this.#columns.deadlineUs.get(row) || Infinity;
+    return this.#deadlines.get(row);
   }
 
   sizeOf(row: number): number {
-    return this.#columns.bytesOf(row).length;
+    const { record, arena, large } = this.#columns;
+    const ref = record.get(row);
+    return ref === OUTSIDE_ARENA ? large.get(row)!.length : arena.lengthOf(ref);
   }
 
   namesGroup(row: number): boolean {
@@ -207,7 +216,7 @@ export class JobRows {
   /** Whether a row is a plain job that this group may run. */
   isPlainFor(row: number, group: string): boolean {
     if ((this.#columns.head.get(row) & HEAD.PLAIN) === 0) return false;
-    return !this.namesGroup(row) || hasText(this.#columns.bytesOf(row), TEXT.GROUP, group);
+    return !this.namesGroup(row) || this.#hasText(row, TEXT.GROUP, group);
   }
 
   /** Adds a row, which {@link write} must fill next. */
@@ -230,7 +239,8 @@ export class JobRows {
     this.#release(row);
     if (isLarge) columns.large.set(row, new Uint8Array(record));
     this.recordBytes += record.length;
-    const [chunk, start] = [rows.chunkToWrite(row), rows.startOf(row)];
+    const chunk = rows.chunkToWrite(row);
+    const start = rows.startOf(row);
     const head =
       JOB_STATES.indexOf(job.state) |
       (isPlain(job) ? HEAD.PLAIN : 0) |
@@ -244,13 +254,13 @@ export class JobRows {
     columns.acker.put(chunk, start, job.acker ?? 0);
     columns.startedUs.put(chunk, start, job.startedUs);
     columns.updatedUs.put(chunk, start, job.updatedUs);
-    this.#setDeadline(row, deadlineUs);
-    if (!isPlain(job)) this.#decoded[row & (DECODED_MAX - 1)] = job;
+    this.#deadlines.set(row, deadlineUs);
+    if ((head & HEAD.PLAIN) === 0) this.#decoded[row & (DECODED_MAX - 1)] = job;
   }
 
   delete(row: number): void {
     this.#release(row);
-    this.#setDeadline(row, Infinity);
+    this.#deadlines.set(row, Infinity);
     this.#bySerial.remove(hashOfSerial(this.serialOf(row)), row);
     this.#byId.remove(this.idHashOf(row), row);
     this.#columns.serial.set(row, 0);
@@ -273,7 +283,7 @@ export class JobRows {
     columns.flags.set(row, columns.flags.get(row) | flags);
     columns.acker.set(row, acker);
     if (result !== undefined) columns.result.set(row, columns.arena.add(result, 0, result.length));
-    this.#setDeadline(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
+    this.#deadlines.set(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
   }
 
   /** A copy without the free rows, whose memory these rows never return. */
@@ -299,6 +309,10 @@ export class JobRows {
     return Object.assign(frozen, { release });
   }
 
+  #hasText(row: number, position: number, text: string): boolean {
+    return hasText(this.#columns.readerOf(row), position, text);
+  }
+
   #change(row: number, head: number, nowUs: number): void {
     const columns = this.#columns;
     columns.head.set(row, head | HEAD.CHANGED | (columns.head.get(row) & HEAD.HAS_GROUP));
@@ -306,20 +320,12 @@ export class JobRows {
     this.#decoded[row & (DECODED_MAX - 1)] = undefined;
   }
 
-  #setDeadline(row: number, deadlineUs: number): void {
-    const [oldUs, serial] = [this.deadlineOf(row), this.serialOf(row)];
-    if (oldUs === deadlineUs) return;
-    if (oldUs !== Infinity) this.#deadlines.delete([oldUs, serial]);
-    if (deadlineUs !== Infinity) this.#deadlines.add([deadlineUs, serial]);
-    this.#columns.deadlineUs.set(row, deadlineUs === Infinity ? 0 : deadlineUs);
-  }
-
   /** Frees the bytes of a row, if it has any. */
   #release(row: number): void {
     const { arena, large, record, result } = this.#columns;
     const ref = record.get(row);
     if (ref === 0) return;
-    this.recordBytes -= ref === OUTSIDE_ARENA ? this.sizeOf(row) : arena.lengthOf(ref);
+    this.recordBytes -= this.sizeOf(row);
     if (ref === OUTSIDE_ARENA) large.delete(row);
     else arena.free(ref);
     if (result.get(row) !== 0) arena.free(result.get(row));

@@ -9,8 +9,8 @@ import { INLINE_BYTES_MAX, inlineBytes } from './data.ts';
 /** The budget counts this much for the result of each open job, so a result of up to this size is always kept. */
 export const SHORT_RESULT_BYTES = 64;
 
-/** What a job takes in `JobRows` beside its texts, places and data: its columns, two hash slots, a deadline, and its record's numbers. */
-const ROW_BYTES = 144;
+/** What a job takes in `JobRows` beside its texts, places and data: its columns, two hash slots and its record's numbers. */
+const ROW_BYTES = 132;
 const PLACE_BYTES = 8;
 
 /** About what the other indexes take for a job, once it has ended and while it is open. */

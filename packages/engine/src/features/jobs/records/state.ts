@@ -50,6 +50,14 @@ import { JobTurns } from './turns.ts';
 /** Rows are compacted when this many are free and an eighth as many are left, which takes a few milliseconds. */
 const FREE_ROWS_MAX = 65_536;
 
+/** The start of the plain job in a row by a group, or its completion. */
+export interface PlainRun {
+  readonly row: number;
+  readonly group: GroupState;
+  readonly place: JobPlace;
+  readonly completion: Completion | undefined;
+}
+
 export class Jobs {
   /** A row's deadline is its expiry, or when the leader must act on it. */
   rows = new JobRows();
@@ -81,7 +89,8 @@ export class Jobs {
   onChanged: ((serial: number, parent: number) => void) | undefined = undefined;
   /** The change that the leader emits next, so that it need not decode its own effect. */
   planned: JobChange | undefined = undefined;
-  /** The same for the jobs that it takes out of memory next. */
+  /** The same for a plain job, and for the jobs that it takes out of memory. */
+  plannedRun: PlainRun | undefined = undefined;
   taken: readonly Job[] | undefined = undefined;
   readonly #skipped: SkippedPlaces;
   readonly #state: State;
@@ -200,28 +209,27 @@ export class Jobs {
     });
   }
 
-  /** Delivers the plain job in a row to a group. */
-  startPlain(row: number, group: GroupState): void {
-    this.#changePlain(row, group, 'running', 0);
-    this.rows.start(row, group.number, this.#state.nowUs);
-    this.onChanged?.(this.rows.serialOf(row), 0);
-  }
-
-  /** Completes the plain job in a row, whose message a group has settled. */
-  completePlain(row: number, group: GroupState, place: JobPlace, completion: Completion): void {
-    const { rows } = this;
-    const { tenant } = group.queue;
+  applyRun({ row, group, place, completion }: PlainRun): void {
+    const { rows, lists } = this;
+    const { tenant, name } = group.queue;
     const serial = rows.serialOf(row);
-    const resultBytes = completion.result?.length ?? 0;
+    const own = lists.tallyOf({ tenant, queue: name })!;
     const before = this.#budget.usedBytes;
-    this.#budget.usedBytes += resultBytes;
-    this.#changePlain(row, group, 'completed', resultBytes - COMPLETION_BYTES);
-    this.places.removePlain(place, serial, rows.namesGroup(row) ? group.name : undefined);
-    rows.complete(row, completion, this.#state.nowUs);
-    this.#countLogged(tenant, sizeInLog(completion.result), 1);
-    addTo(this.bytesByTenant, tenant, this.#budget.usedBytes - before);
+    this.plannedRun = undefined;
+    const to = completion ? 'completed' : 'running';
+    lists.changeState(own, serial, rows.flagsOf(row), rows.stateOf(row), to);
+    if (completion === undefined) rows.start(row, group.number, this.#state.nowUs);
+    else {
+      const resultBytes = completion.result?.length ?? 0;
+      own.bytes += resultBytes - COMPLETION_BYTES;
+      this.places.removePlain(place, serial, rows.namesGroup(row) ? group.name : undefined);
+      rows.complete(row, completion, this.#state.nowUs);
+      this.#countLogged(tenant, sizeInLog(completion.result), 1);
+      this.#budget.usedBytes += resultBytes;
+      addTo(this.bytesByTenant, tenant, this.#budget.usedBytes - before);
+    }
     this.onChanged?.(serial, 0);
-    this.onEnded?.(serial);
+    if (completion !== undefined) this.onEnded?.(serial);
   }
 
   /** Returns the memory of a backlog that has been worked off. Row numbers change. */
@@ -229,13 +237,6 @@ export class Jobs {
     const { count, allocatedCount } = this.rows;
     if (allocatedCount - count >= FREE_ROWS_MAX && count <= FREE_ROWS_MAX / 8)
       this.rows = this.rows.compacted();
-  }
-
-  #changePlain(row: number, { queue }: GroupState, to: JobState, growthBytes: number): void {
-    const { rows, lists } = this;
-    const own = lists.tallyOf({ tenant: queue.tenant, queue: queue.name })!;
-    own.bytes += growthBytes;
-    lists.changeState(own, rows.serialOf(row), rows.flagsOf(row), rows.stateOf(row), to);
   }
 
   #change(change: JobChange): void {

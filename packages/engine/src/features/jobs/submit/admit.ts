@@ -101,7 +101,7 @@ export function prepareJobs(
       partitions: [...partitions.values()],
       commit() {
         const submission = new Submission(context, command, admission);
-        const mayExist = isAtomic || new Set(ids).size < ids.length;
+        const mayExist = isAtomic || admission.hasRepeats;
         const skipped = new Set(refused.map(({ position }) => position));
         for (const [position, id] of ids.entries())
           if (!skipped.has(position))
@@ -132,6 +132,8 @@ class Admission {
   readonly refusedIds = new Set<string>();
   readonly submitter: Submitter;
   readonly isAtomic: boolean;
+  /** Whether an item has the id of an earlier one, or of a dependency. */
+  hasRepeats = false;
   /** What the new jobs keep in the log. */
   #loggedBytes = 0;
   readonly #transaction: TransactionCommand | undefined;
@@ -174,7 +176,7 @@ class Admission {
         this.#aliasBytes += SIDE_BYTES + scope.tenant.length;
         this.growthBytes += SIDE_BYTES + scope.tenant.length;
       }
-    } else if (this.#pushedIds.has(id)) {
+    } else if (this.#transaction && this.#pushedIds.has(id)) {
       const message = `a push of this transaction has the transaction id of job ${shown(id)}: choose another`;
       return { code: 'bad_request', message };
     } else {
@@ -189,8 +191,9 @@ class Admission {
       if (refusal !== undefined) return refusal;
       this.#count(item, id, queue);
     }
-    this.#ids.add(id);
-    this.refusedIds.delete(id);
+    const known = this.#ids.size;
+    if (this.#ids.add(id).size === known) this.hasRepeats = true;
+    if (this.refusedIds.size > 0) this.refusedIds.delete(id);
     return undefined;
   }
 

@@ -13,7 +13,7 @@ import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } from './message.ts';
 import { JOB_FLAG, flagsWithPriority, isOpenState, newJob } from '../records/record.ts';
-import type { Job } from '../records/record.ts';
+import type { Job, JobDraft } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { changedJob, hasArchive, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
 import { CatchUp } from '../catch-up.ts';
@@ -79,8 +79,9 @@ export class Submission {
     const context = this.#context;
     const { state, scope } = context;
     const item = this.#command.items[position]!;
-    const names = [id, item.key, item.transactionId];
-    const isNamed = names.some((it) => this.#names.has(it));
+    // The ids of a request differ, unless `mayExist`.
+    const names = [mayExist ? id : undefined, item.key, item.transactionId];
+    const isNamed = this.#names.size > 0 && names.some((it) => this.#names.has(it));
     if (item.dependsOn.length > 0 || isNamed) this.flush();
     const repeated =
       earlier?.isByKey === false
@@ -174,9 +175,9 @@ export class Submission {
   }
 
   #store(item: JobItem, job: Job, change: Partial<Job>): void {
-    const listing = this.#jobs.lists.listingFlag(job.tenant);
-    const listed = listing === 0 ? job : { ...job, flags: job.flags | listing };
-    storeJob(this.#context, undefined, changedJob(this.#context.state, listed, change));
+    const stored: JobDraft = changedJob(this.#context.state, job, change);
+    stored.flags |= this.#jobs.lists.listingFlag(job.tenant);
+    storeJob(this.#context, undefined, stored);
     this.#alias(item, job);
   }
 
