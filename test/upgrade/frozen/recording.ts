@@ -24,13 +24,26 @@ export async function expectResponses(client: HttpClient, reads: readonly Read[]
   // A linearizable read: after it the node has applied its whole log.
   const barrier = { path: '/api/v1/resources/queues/archived/depth' };
   await eventually('the node to catch up', () => send(client, barrier), 60_000);
+  const hasJobs = reads.some(({ path }) => path.startsWith('/api/v1/jobs'));
   for (const read of reads) {
     const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
     let response = await send(client, read);
     if (read.path === '/api/v1/consumer-groups') response = withoutUnread(response, read.response);
-    if (!includes(response, read.response))
-      expect.soft(response, request).toMatchObject(read.response as object);
+    const expected = asOfToday(read.response, hasJobs);
+    if (!includes(response, expected)) expect.soft(response, request).toMatchObject(expected);
   }
+}
+
+/**
+ * Two recorded values have changed their meaning. Up to 0.6.0 each step of a pipeline was an attempt. And `kvBytes`
+ * includes the memory of jobs, which depends on the build and falls when they move to disk.
+ */
+function asOfToday(recorded, hasJobs) {
+  return JSON.parse(JSON.stringify(recorded), (key, value) => {
+    if (key === 'kvBytes' && hasJobs) return undefined;
+    const isPipeline = value?.step > 0 && value.attempts !== undefined;
+    return isPipeline ? { ...value, attempts: Math.max(value.attempts - value.step, 1) } : value;
+  });
 }
 
 /**

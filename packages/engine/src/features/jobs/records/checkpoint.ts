@@ -9,7 +9,7 @@ import type { FrozenJobs, JobRows, StoredJob } from './rows.ts';
 const CHANGES_BYTES_MAX = 128;
 
 /** What a row takes in a page beside its record. */
-export const STORED_ROW_BYTES = rowSize(WIDE, 0);
+const STORED_ROW_BYTES = rowSize(WIDE, 0);
 
 /** A checkpoint states the number of its pages first, so this is the most that any order of the rows needs. */
 export function pageCountOf({ count, recordBytes }: JobRows): number {
