@@ -39,12 +39,6 @@ export function bufferCollector(
   hasRoom: (intervalMs: number) => boolean = () => false,
 ): () => void {
   const gc = exposeGc();
-  const startMarking = (): void => {
-    // Node has no call for this. With the flag, V8 starts to mark after a minor collection.
-    setFlagsFromString('--stress-incremental-marking');
-    gc({ type: 'minor' });
-    setFlagsFromString('--no-stress-incremental-marking');
-  };
   let leastBytes = 0;
   let collectedMs = performance.now();
   return () => {
@@ -54,7 +48,7 @@ export function bufferCollector(
     const survivingBytes = bytesAfter(gc, { type: 'minor' });
     if (survivingBytes - leastBytes < SURVIVING_SHARE * growthBytes) return;
     if (hasRoom(performance.now() - collectedMs)) {
-      startMarking();
+      startMarking(gc);
       leastBytes = survivingBytes;
     } else leastBytes = bytesAfter(gc);
     collectedMs = performance.now();
@@ -64,6 +58,14 @@ export function bufferCollector(
 /** Collects all garbage of this thread, which stops it for 25 ms or more. */
 export function collectAll(): void {
   bytesAfter(exposeGc());
+}
+
+/** Starts a full collection that ends in later turns of the event loop. Unlike {@link collectAll}, it keeps optimized code. */
+export function startMarking(gc = exposeGc()): void {
+  // Node has no call for this. With the flag, V8 starts to mark after a minor collection.
+  setFlagsFromString('--stress-incremental-marking');
+  gc({ type: 'minor' });
+  setFlagsFromString('--no-stress-incremental-marking');
 }
 
 type Gc = (options?: { type: 'minor' }) => void;

@@ -1,7 +1,13 @@
 // When a node returns its spare memory.
 
-import { expect, test } from 'vitest';
-import { afterGrowth } from './spare-memory.ts';
+import { readFileSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+import { runInNewContext } from 'node:vm';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { afterGrowth, returnSpareMemory } from './spare-memory.ts';
+
+vi.mock('node:fs', { spy: true });
+vi.mock('node:vm', { spy: true });
 
 /** Plays checks of [MiB in use, share of work], and returns the positions of those that release. A release frees 30 MiB. */
 function releasesIn(...checks: [number, number][]): number[] {
@@ -31,4 +37,17 @@ test('never where the size cannot be read', () => {
     () => Infinity,
   );
   expect(() => [0, 0].forEach(check)).not.toThrow();
+});
+
+test('without a blocking collection, which would discard optimized code', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers().resetAllMocks().restoreAllMocks());
+  vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ utilization: 0 });
+  const gc = vi.fn();
+  vi.mocked(runInNewContext).mockReturnValue(gc);
+  vi.mocked(readFileSync).mockReturnValueOnce('RssAnon: 100000 kB');
+  vi.mocked(readFileSync).mockReturnValue('RssAnon: 200000 kB');
+  returnSpareMemory();
+  vi.advanceTimersByTime(10_000);
+  expect(gc.mock.calls).toEqual([[{ type: 'minor' }]]);
 });

@@ -2,9 +2,12 @@
 // and glibc's `malloc` keeps what is freed between live blocks for good (ADR 0053).
 
 import { performance } from 'node:perf_hooks';
-import { anonymousBytes, collectAll } from './dead-buffers.ts';
+import { anonymousBytes, startMarking } from './dead-buffers.ts';
 
 const CHECK_MS = 2000;
+
+/** A quiet thread has ended its collection after this time, and the dead buffers are freed. */
+const MARKING_MS = 1500;
 
 /** A collection delays requests, so it waits until the core thread works for less than this share of the time. */
 const QUIET_SHARE = 0.02;
@@ -31,8 +34,9 @@ export function afterGrowth(release: () => void, usedBytes: () => number): (busy
 export function returnSpareMemory(): void {
   let trim: (() => void) | undefined;
   const check = afterGrowth(() => {
-    collectAll();
-    (trim ??= mallocTrim())();
+    // A collection at once would discard optimized code, and the next burst would spend a second to compile it again.
+    startMarking();
+    setTimeout((trim ??= mallocTrim()), MARKING_MS).unref();
   }, anonymousBytes);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
