@@ -47,8 +47,8 @@ export const benchmark = defineBenchmark({
       const count = await metricOf(node, 'queen_timers_pending');
       if (count !== pending) throw new Error(`${count} timers are pending, not ${pending}`);
       return {
-        'memory per pending timer (B)': [bytes / pending, atMost(150)],
-        'CPU of the idle node (%)': [await idleCpuPercent(node), atMost(3)],
+        'memory per pending timer (B)': [bytes / pending, atMost(100)],
+        'CPU of the idle node (%)': [await idleCpuPercent(node), atMost(1)],
         'timers scheduled (1/s)': (pending * 1000) / elapsedMs,
         ...(await lateness(pool, rate, seconds)),
       };
