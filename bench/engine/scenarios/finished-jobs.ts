@@ -19,7 +19,7 @@ const PARTITIONS = 100_000;
 const CYCLE_US = 250_000;
 
 /** After this time no message's transaction id is remembered, and every record still lasts. */
-const REST_US = 7_200_000_000;
+const REST_SECONDS = 7200;
 const SAMPLES = 51;
 const JOB = {
   queue: QUEUE,
@@ -82,7 +82,11 @@ export function jobResults(wanted: number): Values {
 
 function rested(leader: Leader, run: () => void): ReturnType<typeof memoryInUse> {
   run();
-  leader.wait(REST_US);
+  // Each cycle frees a part of the expired ids.
+  for (let i = 0; i < REST_SECONDS; i += 1) {
+    leader.wait(1_000_000);
+    leader.cycle(() => {});
+  }
   leader.payloads.spill();
   return memoryInUse();
 }

@@ -3,33 +3,20 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { zstdDecompressSync } from 'node:zlib';
 import { reservePort } from '@queen-ts/base/testing';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
+import { holds } from '../../support/files-with.ts';
 import { fetchBackup, restoredBroker } from '../../support/restored-broker.ts';
 import { MemberCluster } from './harness/member-cluster.ts';
 
 const NAMES = ['first', 'kept', 'second', 'third'];
-const ZSTD_MAGIC = Buffer.from('28b52ffd', 'hex');
 
 const secretOf = (name) => createHash('sha256').update(name).digest('hex');
 
-/** The entities whose secrets are in these bytes, or in any zstd frame among them. */
-function namesIn(files) {
-  const contents = [...files];
-  for (const bytes of files) {
-    for (let at = -1; (at = bytes.indexOf(ZSTD_MAGIC, at + 1)) >= 0;) {
-      try {
-        contents.push(zstdDecompressSync(bytes.subarray(at)));
-      } catch {
-        // These four bytes start no whole frame.
-      }
-    }
-  }
-  return NAMES.filter((name) => contents.some((bytes) => bytes.includes(secretOf(name))));
-}
+/** The entities whose secrets are in these files. */
+const namesIn = (files) => NAMES.filter((name) => files.some((it) => holds(it, secretOf(name))));
 
 const namesOnDisk = (directory) =>
   eventually('a stable directory', () =>

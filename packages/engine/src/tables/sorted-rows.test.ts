@@ -32,6 +32,10 @@ it('does what a sorted list does, across splits and merges', async () => {
         expect(index.firstRows([list], 2)).toEqual(own.slice(0, 2));
         expect(index.ceiling([list, from], 1)).toEqual(own.find((it) => it[1] >= from));
         expect(index.floor([list, from], 1)).toEqual(own.findLast((it) => it[1] <= from));
+        const skips = (numbers, at) => numbers[at + 1] > from;
+        let found = index.floorSkipping([list], 1, skips);
+        while (found?.[1] > from) found = index.floorSkipping([list, found[1] - 1], 1, skips);
+        expect(found).toEqual(own.findLast((it) => it[1] <= from));
         expect(index.floor([list])).toEqual(all.findLast((it) => it[0] <= list));
       }
     }),

@@ -91,6 +91,23 @@ export class SortedRows {
     return this.#rowAt(this.#pages[this.#page], this.#at - this.#width, key, shared);
   }
 
+  /**
+   * As {@link floor}, but it goes on downwards while `skips` holds for the row that starts at `at`. It stops after a few
+   * hundred rows, so it may return one that `skips` would pass.
+   */
+  floorSkipping(
+    key: Numbers,
+    shared: number,
+    skips: (numbers: Float64Array, at: number) => boolean,
+  ): Numbers | undefined {
+    if (!this.#seek(key, 1)) return undefined;
+    const [page, prefix] = [this.#pages[this.#page]!, key.slice(0, shared)];
+    let at = this.#at - this.#width;
+    while (at > 0 && this.#compare(page, at, prefix) === 0 && skips(page.numbers, at))
+      at -= this.#width;
+    return this.#rowAt(page, at, key, shared);
+  }
+
   /** The first row that starts with `prefix`. */
   first(prefix: Numbers): Numbers | undefined {
     return this.ceiling(prefix, prefix.length);

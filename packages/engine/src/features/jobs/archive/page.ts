@@ -145,6 +145,13 @@ export function readSlots(bytes: Uint8Array): Slot[] {
   return slots;
 }
 
+/** A reader at the start of a slot's record. */
+export function recordIn({ bytes, at }: Slot): ByteReader {
+  const reader = new ByteReader(bytes, at);
+  reader.varint();
+  return reader;
+}
+
 export function archivedIn({ serial, bytes, at }: Slot): ArchivedJob {
   const reader = new ByteReader(bytes, at);
   const job = decodeJob(serial, reader.raw(reader.varint()));

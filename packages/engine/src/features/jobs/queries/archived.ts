@@ -1,16 +1,17 @@
 // Searches the archive for lists, counts and erasures. The filter of a page spares most reads for a partition or a
 // parent. A prefix has to read every page.
 
+import { utf8Size } from '@queen-ts/base';
 import { JOB_STATES, isGranted } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
 import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { Numbers } from '../../../tables/sorted-rows.ts';
-import { archivedIn, slotsRangeOf } from '../archive/page.ts';
+import { archivedIn, recordIn, slotsRangeOf } from '../archive/page.ts';
 import type { Slot } from '../archive/page.ts';
 import { hashOfPartition } from '../archive/pages.ts';
 import { BEYOND, hashOfSerial } from '../records/keys.ts';
-import { FIRST_END, isInPartitions } from '../records/record.ts';
+import { FIRST_END, TEXT, hasText, isInPartitions } from '../records/record.ts';
 import type { Job, JobPartitions } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { jobTallies } from './read.ts';
@@ -49,8 +50,13 @@ export function* newestArchived(
   );
   // The next row of `bySerial` for each list and state, the newest last.
   const heads: Numbers[] = [];
+  const skips = (numbers: Float64Array, at: number): boolean => {
+    const isTooNew = numbers[at + 3]! >= before;
+    view.charge(isTooNew ? 1 : FILTER_UNITS);
+    return isTooNew || (hash !== undefined && !archive.mayHold(numbers[at + 4]!, hash));
+  };
   const addHead = (key: Numbers): void => {
-    const row = archive.bySerial.floor(key, 2);
+    const row = archive.bySerial.floorSkipping(key, 2, skips);
     if (row) heads.splice(heads.findLastIndex((it) => it[2]! < row[2]!) + 1, 0, row);
   };
   for (const { list } of yield* jobTallies(view, filter.queue)) {
@@ -69,7 +75,7 @@ export function* newestArchived(
     // A cursor would tell a caller with a grant for one partition about the jobs of others.
     if (misses > MISSES_MAX && hash === undefined && last + 1 < before)
       return { jobs, floor: last + 1 };
-    for (const slot of first < before ? yield* slotsOf(view, number, hash) : []) {
+    for (const slot of first < before ? yield* slotsOf(view, number, filter, hash) : []) {
       if (slot.serial >= before || slot.serial < floor) continue;
       const { job } = archivedIn(slot);
       view.charge(DECODE_UNITS);
@@ -128,7 +134,7 @@ function* search(
   const list = lists.tallyOf({ tenant: view.scope.tenant, queue: filter.queue })?.list;
   const hash = list === undefined ? undefined : hashOf(view, filter);
   for (const [, number] of list === undefined ? [] : archive.byNumber.rows([list])) {
-    for (const slot of yield* slotsOf(view, number!, hash)) {
+    for (const slot of yield* slotsOf(view, number!, filter, hash)) {
       const { job } = archivedIn(slot);
       view.charge(DECODE_UNITS);
       if (isInPartitions(job, filter) && visit(job) === true) return true;
@@ -147,8 +153,13 @@ function hashOf(
   return partition === undefined ? undefined : hashOfPartition(state, scope.tenant, partition);
 }
 
-/** The jobs of a page, unless its filter lacks the hash. It waits for the disk without blocking. */
-function* slotsOf(view: EngineView, number: number, hash: number | undefined): Read<Slot[]> {
+/** The jobs of a page that may pass a filter with this hash. It waits for the disk without blocking. */
+function* slotsOf(
+  view: EngineView,
+  number: number,
+  { partition }: ArchiveFilter,
+  hash: number | undefined,
+): Read<Slot[]> {
   const { payload } = view.state;
   const { archive } = view.state.feature(Jobs);
   if (hash !== undefined && !archive.mayHold(number, hash)) return [];
@@ -158,5 +169,7 @@ function* slotsOf(view: EngineView, number: number, hash: number | undefined): R
   });
   const page = archive.page(number);
   view.charge(BLOCK_READ_UNITS);
-  return page === undefined ? [] : archive.slots(page);
+  const slots = page === undefined ? [] : archive.slots(page);
+  const isAscii = partition !== undefined && utf8Size(partition) === partition.length;
+  return isAscii ? slots.filter((it) => hasText(recordIn(it), TEXT.PARTITION, partition)) : slots;
 }

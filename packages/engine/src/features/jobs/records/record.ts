@@ -56,7 +56,7 @@ const PRIORITY_MASK = 0xf << PRIORITY_SHIFT;
 const PLAIN_FLAGS = JOB_FLAG.TENANT_LISTED | JOB_FLAG.CONFINED | PRIORITY_MASK;
 
 /** The positions of some texts in a record. */
-export const TEXT = { TENANT: 0, ID: 1, GROUP: 4 } as const;
+export const TEXT = { TENANT: 0, ID: 1, PARTITION: 3, GROUP: 4 } as const;
 
 /** The first byte of sealed data, with which no JSON starts. */
 export const SEALED = 1;
