@@ -53,6 +53,8 @@ export class MixedJobs {
     this.pipelines = new MixedPipelines(scene, {
       records: this.#records,
       completed: this.#completed,
+      noteCancel: (id) => this.#cancelsSent.add(id),
+      dependenciesOf: (id) => this.#sent.get(id)!.dependsOn,
       note: (id, partition, dependsOn) =>
         this.#sent.set(id, { partition, dependsOn, delayMs: 0, subject: undefined }),
     });

@@ -17,17 +17,22 @@ export const FOLLOWED_KEY = 'f';
 type Item = Readonly<Record<'id' | 'queue' | 'partition' | 'group', string>> & {
   readonly payload: unknown;
   readonly dependsOn: readonly string[];
+  readonly key?: string;
 };
 
 interface Step {
   readonly children: readonly string[];
   readonly continues: boolean;
+  /** Another parent's child, which its key has named. */
+  readonly shared?: string;
 }
 
 /** What the checks of jobs know. */
 interface Known {
   readonly records: ReadonlyMap<number, Job>;
   readonly completed: ReadonlySet<string>;
+  dependenciesOf(id: string): readonly string[];
+  noteCancel(id: string): void;
   note(id: string, partition: string, dependsOn: string[]): void;
 }
 
@@ -45,6 +50,8 @@ export class MixedPipelines {
   readonly #ended = new Set<string>();
   /** The partition of each submit with `followUp`, by its id. A job's key cannot tell these, because a replay may take it away. */
   readonly #followUps = new Map<string, string>();
+  /** The children that two parents may wait for. */
+  readonly #shared = new Set<string>();
   #childCount = 0;
 
   constructor(scene: Scene, known: Known) {
@@ -58,9 +65,18 @@ export class MixedPipelines {
     const open = [...records.values()].filter((it) => isOpenState(it.state));
     return open.find(
       (job) =>
-        records.get(job.parent)?.state === 'cancelled' ||
-        (isSuspended(job) && !open.some(({ parent }) => parent === job.serial)),
+        (records.get(job.parent)?.state === 'cancelled' && !this.#sharerOf(job)) ||
+        (isSuspended(job) &&
+          !open.some((it) => it.parent === job.serial || this.#sharerOf(it) === job)),
     )?.id;
+  }
+
+  /** The second parent that waits for a child. */
+  #sharerOf({ id }: Job): Job | undefined {
+    if (!this.#shared.has(id)) return undefined;
+    return [...this.#known.records.values()].find(
+      (it) => isSuspended(it) && this.#latest.get(it.id)?.shared === id,
+    );
   }
 
   /** The ids of the submits whose payload a job may have. */
@@ -80,10 +96,28 @@ export class MixedPipelines {
     const followUp = dice.chance(0.15) && { key: FOLLOWED_KEY, followUp: true };
     if (followUp) this.#followUps.set(parent.id, parent.partition);
     yield* submit(jobsCommand([{ ...parent, ...followUp }], this.#scene.mint()));
-    for (const child of yield* this.#step(parent)) {
+    const children = yield* this.#step(parent);
+    const keyed = children.findLast((it) => it.key !== undefined);
+    if (keyed !== undefined) return yield* this.#share(keyed);
+    for (const child of children) {
       if (dice.chance(0.2)) yield* this.#step(child);
       else yield* this.#end(child, dice.pick(['completed', 'completed', 'dlq'] as const));
     }
+  }
+
+  /** A second parent names a child by its key, and then the first is cancelled. */
+  *#share(child: Item): Script {
+    const scene = this.#scene;
+    const { records } = this.#known;
+    const owner = records.get([...records.values()].find(({ id }) => id === child.id)?.parent ?? 0);
+    const partition = ENTITIES.find((it) => it !== child.partition && it !== owner?.partition);
+    if (owner === undefined || partition === undefined) return;
+    const second = this.#item(partition);
+    yield* submit(jobsCommand([second], scene.mint()));
+    this.#shared.add(child.id);
+    yield* this.#step(second, child);
+    this.#known.noteCancel(owner.id);
+    yield* submit({ kind: 'changeJob', id: owner.id, action: 'cancel' });
   }
 
   #item(partition: string, dependsOn: string[] = []): Item {
@@ -104,7 +138,7 @@ export class MixedPipelines {
   }
 
   /** Ends a step of the last job that a partition delivers, and returns the children. It may repeat its request. */
-  *#step(at: Item): Script<Item[]> {
+  *#step(at: Item, shared?: Item): Script<Item[]> {
     const scene = this.#scene;
     const { dice } = scene;
     const { claims, leaseId } = (yield* this.#pop(at)) ?? {};
@@ -113,12 +147,18 @@ export class MixedPipelines {
     const id = scene.jobPlaces.get(`${partitionNumber} ${jobs.at(-1)! - 1}`)!;
     const partitions = ENTITIES.filter((it) => it !== at.partition || dice.chance(0.1));
     const items: Item[] = [];
-    for (let left = dice.pick([0, 1, 1, 2, 3]); left > 0; left -= 1) {
+    for (let left = shared ? 0 : dice.pick([0, 1, 1, 2, 3]); left > 0; left -= 1) {
       const dependsOn = items.filter(() => dice.chance(0.2)).map((it) => it.id);
       items.push(this.#item(dice.pick(partitions), dependsOn));
     }
+    if (shared)
+      items.push({ ...this.#item(shared.partition), queue: shared.queue, key: shared.key! });
+    // The last child may be shared. It sometimes depends on a sibling.
+    else if (items.length > 0 && this.#childCount % 3 === 0)
+      items.push({ ...items.pop()!, key: `s${this.#childCount}-${id}` });
     const sent = { children: items.map((it) => it.id), continues: dice.chance(0.3) };
-    this.#steps.set(id, [...(this.#steps.get(id) ?? []), sent]);
+    const found = shared ? [{ ...sent, children: [], shared: shared.id }] : [];
+    this.#steps.set(id, [...found, ...(this.#steps.get(id) ?? []), sent]);
     this.#childCount += items.length;
     const step = { id, leaseId, state: '1', progress: undefined, continues: sent.continues };
     for (let left = 2; left > 0; left -= 1) {
@@ -139,6 +179,17 @@ export class MixedPipelines {
   /** Sees each change of a record. The children of a step are stored just before their parent changes. */
   problemOfChange(old: Job | undefined, job: Job): string | undefined {
     if (!isOpenState(job.state)) this.#ended.add(job.id);
+    if (job.state === 'cancelled' && old?.state !== 'cancelled' && job.error !== undefined) {
+      const needed = [...this.#known.records.values()].find(
+        (it) =>
+          isOpenState(it.state) &&
+          this.#sharerOf(it) &&
+          (it.id === job.id ||
+            (it.enteredUs === 0 && this.#known.dependenciesOf(it.id).includes(job.id))),
+      );
+      if (needed)
+        return `is cancelled with its parent, although another one waits for ${needed.id}`;
+    }
     if (old === undefined && job.parent !== 0) {
       const key = `${job.parent} ${job.parentStep}`;
       this.#stored.set(key, [...(this.#stored.get(key) ?? []), job.id]);
@@ -152,6 +203,7 @@ export class MixedPipelines {
       if (sent === undefined)
         return `has the children [${children.join()}], which no step has named`;
       this.#latest.set(job.id, sent);
+      if (sent.shared !== undefined) this.#scene.host.count('jobChildShared');
     }
     if (isSuspended(job) || !(isOpenState(job.state) || job.state === 'completed'))
       return undefined;

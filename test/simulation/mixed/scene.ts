@@ -103,6 +103,7 @@ export const MIXED_EVENTS = [
   'jobKeyShared',
   'jobStepResumed',
   'jobRetried',
+  'jobChildShared',
   'poolKeyFilled',
 ] as const;
 export type MixedEvent = (typeof MIXED_EVENTS)[number];
