@@ -170,7 +170,7 @@ export {
   EXIT,
   HANDOUT_ERROR_BYTES_MAX,
   SUBSCRIPTION_START,
-  SUSPENDED_US,
+  HELD_US,
   ZERO_ID,
   type AppendEffect,
   type AppendsEffect,

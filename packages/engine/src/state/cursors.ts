@@ -2,7 +2,7 @@
 // first delivery on. An expired lease stays in its row until the next claim or ack, because expiry
 // is not an effect. Fields that only some rows need are in `deliveries.ts` and `retries.ts`.
 
-import { EFFECT, ID_WORDS, ZERO_ID } from '@queen-ts/protocol';
+import { EFFECT, HELD_US, ID_WORDS, ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { CursorIndex } from '../tables/cursor-index.ts';
 import type { FrozenCursorKeys } from '../tables/cursor-index.ts';
@@ -162,6 +162,11 @@ export class Cursors {
   /** End of the row's backoff in microseconds, which may have passed; 0 without one, and for row 0. */
   backoffUntilUs(row: number): number {
     return this.retries.count === 0 ? 0 : (this.retries.get(row)?.backoffUntilUs ?? 0);
+  }
+
+  /** Whether it has stopped at a held offset. */
+  isStopped(row: number): boolean {
+    return this.backoffUntilUs(row) === HELD_US;
   }
 
   /** The row as an effect, which the caller may change and emit. */

@@ -4,7 +4,7 @@
 // be forgotten. A cursor without hand-outs has no rows here.
 
 import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { ZERO_ID } from '@queen-ts/protocol';
+import { HELD_US, ZERO_ID } from '@queen-ts/protocol';
 import type { HandoutPutEffect, Id128 } from '@queen-ts/protocol';
 import { ByteArena } from '../tables/byte-arena.ts';
 import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
@@ -62,7 +62,7 @@ export class Handouts {
   readonly #error = new U32Column();
   readonly phases: HandoutPhases;
   /** How many are those of jobs that wait for their children. */
-  suspendedCount = 0;
+  heldCount = 0;
   readonly #errors = new ByteArena();
   readonly #claims: LeaseIndex;
   readonly #attempts: LeaseIndex;
@@ -207,6 +207,11 @@ export class Handouts {
    */
   isClaimed(row: number): boolean {
     return this.#claims.has(row);
+  }
+
+  /** Whether it is set aside because its offset is held. */
+  isStopped(row: number): boolean {
+    return this.visibleUs.get(row) === HELD_US;
   }
 
   /** Whether a message is visible and unclaimed, with no counted delivery or failure. */

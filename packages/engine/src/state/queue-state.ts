@@ -356,7 +356,7 @@ export class GroupState {
   /** Whether workers share its partitions: pop mode. */
   isPopMode = false;
   #handouts = 0;
-  #suspendedHandouts = 0;
+  #heldHandouts = 0;
   /** Number of messages in leased batches and hand-outs whose expiry has not been processed. Derived. */
   leasedMessages = 0;
   /** Why the group's last empty pop was empty. Derived. */
@@ -404,22 +404,22 @@ export class GroupState {
     if (queue.tenantUsage !== undefined) queue.tenantUsage.handouts += added;
   }
 
-  /** Those of jobs that wait for their children. The counts of the queue and the tenant leave them out. */
-  get suspendedHandouts(): number {
-    return this.#suspendedHandouts;
+  /** Those of held offsets. The counts of the queue and the tenant leave them out. */
+  get heldHandouts(): number {
+    return this.#heldHandouts;
   }
 
-  set suspendedHandouts(count: number) {
+  set heldHandouts(count: number) {
     const { queue } = this;
-    const added = count - this.#suspendedHandouts;
-    this.#suspendedHandouts = count;
+    const added = count - this.#heldHandouts;
+    this.#heldHandouts = count;
     queue.handouts -= added;
     if (queue.tenantUsage !== undefined) queue.tenantUsage.handouts -= added;
   }
 
   /** The others. */
   get cappedHandouts(): number {
-    return this.#handouts - this.#suspendedHandouts;
+    return this.#handouts - this.#heldHandouts;
   }
 
   /** The mode, its options, and any mode change in progress. */

@@ -3,7 +3,7 @@
 // walk (its first scan of the queue), or waits for a timer. The rings hold a superset, so a pop
 // checks the tables for each ordinal that it takes.
 
-import { SUSPENDED_US } from '@queen-ts/protocol';
+import { HELD_US } from '@queen-ts/protocol';
 import { PHASE } from './handout-phases.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
 import type { State } from './state.ts';
@@ -171,7 +171,7 @@ export function keepLeaseTimer(state: State, cursorRow: number, group: GroupStat
 export function noteBackoff(state: State, cursorRow: number, group: GroupState): boolean {
   const untilUs = state.cursors.backoffUntilUs(cursorRow);
   if (untilUs <= state.nowUs) return false;
-  if (untilUs === SUSPENDED_US) return true;
+  if (untilUs === HELD_US) return true;
   if (!state.backoffEnds.has(cursorRow)) group.backoffs += 1;
   state.backoffEnds.schedule(cursorRow, untilUs);
   return true;
@@ -209,25 +209,25 @@ export function forgetLease(state: State, cursorRow: number, group: GroupState):
 /** Call it before a hand-out is replaced or removed. */
 export function forgetHandout(state: State, row: number, group: GroupState): void {
   state.handoutEnds.cancel(row);
-  countSuspended(state, row, group, -1);
+  countHeld(state, row, group, -1);
 }
 
-function countSuspended({ handouts }: State, row: number, group: GroupState, change: number): void {
-  if (handouts.visibleUs.get(row) !== SUSPENDED_US) return;
-  handouts.suspendedCount += change;
-  group.suspendedHandouts += change;
+function countHeld({ handouts }: State, row: number, group: GroupState, change: number): void {
+  if (handouts.visibleUs.get(row) !== HELD_US) return;
+  handouts.heldCount += change;
+  group.heldHandouts += change;
 }
 
 /** Marks a hand-out that was just written as ready, or sets the timer for when it will be. */
 export function noteHandout(state: State, row: number, group: GroupState): void {
   const { handouts, handoutEnds } = state;
   const atUs = handouts.visibleUs.get(row);
-  const isFreed = (handouts.isLeased(row) && !handouts.isClaimed(row)) || atUs === SUSPENDED_US;
+  const isFreed = (handouts.isLeased(row) && !handouts.isClaimed(row)) || atUs === HELD_US;
   setHandoutLeased(state, row, group, handouts.isClaimed(row));
-  countSuspended(state, row, group, 1);
+  countHeld(state, row, group, 1);
   if (atUs <= state.nowUs) endWindow(state, row, group);
   else {
-    if (atUs !== SUSPENDED_US) handoutEnds.schedule(row, atUs);
+    if (atUs !== HELD_US) handoutEnds.schedule(row, atUs);
     if (!handouts.isLeased(row)) handouts.setPhase(row, PHASE.WAITING, atUs);
     // The message waits, but its in-flight slot is free for another one.
     if (isFreed) armCursor(state, row, group);

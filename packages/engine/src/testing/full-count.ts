@@ -1,12 +1,7 @@
 // Checks the running totals against a count of every partition. What is expected comes from rows, by `raw-count.ts`.
 
 import { assert } from '@queen-ts/base';
-import {
-  DEFAULT_TENANT,
-  QUEUE_MODE_GROUP,
-  SUBSCRIPTION_START,
-  SUSPENDED_US,
-} from '@queen-ts/protocol';
+import { DEFAULT_TENANT, QUEUE_MODE_GROUP, SUBSCRIPTION_START, HELD_US } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
 import { SIDE, sideKey } from '../features/jobs/records/keys.ts';
 import { JOB_FLAG } from '../features/jobs/records/record.ts';
@@ -184,10 +179,10 @@ function oldestBesideParents(
   const { blocks, cursors, handouts, partitions } = view.state;
   const timeOf = ({ row, number, from, oldestUs }: Aged): number => {
     if (oldestUs === Infinity) return Infinity;
-    const isSuspended = cursors.backoffUntilUs(cursors.find(row, group.number)) === SUSPENDED_US;
+    const isSuspended = cursors.backoffUntilUs(cursors.find(row, group.number)) === HELD_US;
     if (isSuspended && !isLastResuming(view, group, number)) return Infinity;
     const { handed, fresh } = raw.unsettled(group, row);
-    const others = [...handed].filter(([, it]) => handouts.visibleUs.get(it) !== SUSPENDED_US);
+    const others = [...handed].filter(([, it]) => handouts.visibleUs.get(it) !== HELD_US);
     if (others.length === handed.size) return oldestUs;
     const offset = others.find(([it]) => it >= from)?.[0] ?? fresh;
     return offset < partitions.tail.get(row) ? blocks.createdUs(row, offset) : Infinity;
@@ -213,7 +208,7 @@ function isLastResuming({ state }: EngineView, group: GroupState, partition: num
   const { tenant, number, jobCount } = group.queue;
   const { side, rows } = state.feature(Jobs);
   if (side.countOf(sideKey(tenant, SIDE.RESUME, number, partition)) === 0) return false;
-  if (group.isPopMode) return group.suspendedHandouts === 0;
+  if (group.isPopMode) return group.heldHandouts === 0;
   for (const job of jobCount === 0 ? [] : rows.jobs()) {
     if (job.state === 'waiting' && job.flags & JOB_FLAG.SUSPENDED) return false;
   }

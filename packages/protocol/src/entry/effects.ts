@@ -437,5 +437,5 @@ export type CoreEffect =
   | HandoutSettleEffect
   | HandoutResetEffect;
 
-/** The `backoffUntilUs` or `visibleUs` of a job that waits for its children. No timer is set for it. */
-export const SUSPENDED_US = 8e15;
+/** The `backoffUntilUs` or `visibleUs` with which a group stops at a held offset. No timer is set for it. */
+export const HELD_US = 8e15;

@@ -15,7 +15,7 @@ import {
 } from '@queen-ts/base/testing/generators';
 import type { FieldsOf, KindsOf } from '@queen-ts/base/testing/generators';
 import * as fc from 'fast-check';
-import { EFFECT, EXIT, SUBSCRIPTION_START, SUSPENDED_US, ZERO_ID } from '../entry/effects.ts';
+import { EFFECT, EXIT, SUBSCRIPTION_START, HELD_US, ZERO_ID } from '../entry/effects.ts';
 import type {
   Consumption,
   CoreEffect,
@@ -139,7 +139,7 @@ const HANDOUT = recordOf<HandoutPutEffect>({
   firstUs: fc.oneof(fc.constant(5), UINT),
   generation: UINT,
   failures: UINT,
-  visibleUs: fc.oneof(UINT, fc.constant(SUSPENDED_US)),
+  visibleUs: fc.oneof(UINT, fc.constant(HELD_US)),
   worker: U32,
   error: TEXT,
 });

@@ -2,7 +2,7 @@
 // pauses and counts of failures stay.
 
 import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol';
+import { HELD_US } from '@queen-ts/protocol';
 import { endFailurePause } from '../../messaging/flow-control/failure-pauses.ts';
 import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
 import { isLeased, readHandout, waiting } from '../../messaging/pop-mode/handout-row.ts';
@@ -76,9 +76,9 @@ export function planRetryGroup(
   };
 }
 
-/** A job that waits for its children goes on waiting. */
+/** A held offset stays held. */
 function isBackoff({ nowUs }: State, untilUs: number): boolean {
-  return untilUs > nowUs && untilUs !== SUSPENDED_US;
+  return untilUs > nowUs && untilUs !== HELD_US;
 }
 
 /** Returns false if the step ends before the cursor's last hand-out. */

@@ -2,7 +2,6 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { Id128, ScopedPause } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol';
 import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
 import { openError } from '../../messaging/ack/error-text.ts';
@@ -240,7 +239,7 @@ function sharedFailures({ state, scope, nowUs }: EngineView, cursorRow: number):
   const first = handouts.first(cursorRow);
   if (first === 0) return NO_FAILURES;
   const { attempt, failures, visibleUs, error } = handouts.fields(first);
-  if (visibleUs === SUSPENDED_US) return NO_FAILURES;
+  if (handouts.isStopped(first)) return NO_FAILURES;
   const live = Number(handouts.isClaimed(first) && visibleUs > nowUs);
   return {
     deliveries: attempt,

@@ -3,7 +3,7 @@
 // every member gives the same result.
 
 import type { Rate } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol';
+import { HELD_US } from '@queen-ts/protocol';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { keyUseAt } from '../../messaging/pools/queries.ts';
 import type { PartitionOfGroup } from '../../messaging/pools/queries.ts';
@@ -107,7 +107,10 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const cap = group && handouts && holdingCap(view, group, row);
   const fresh = handouts ? Math.max(from, state.handouts.fresh(cursorRow, from)) : from;
   const visible = visibleFrom(view, queue, row, fresh);
-  const hold = handouts ? undefined : cursorHold(view, cursorRow);
+  const isHeld = group !== undefined && state.skips.isHeld({ group, row }, from);
+  const hold = handouts
+    ? undefined
+    : (cursorHold(view, cursorRow) ?? (isHeld ? backoffWait(HELD_US) : undefined));
   const freshReady = countKept(view, { row, cursorRow, group }, fresh, fresh + visible.count);
   const ready = hold ? 0 : Math.min(pending, freshReady + (handouts?.ready ?? 0));
   const pause = pauseAt(state, { queue, group, row }, view.nowUs);
@@ -167,9 +170,7 @@ function cursorHold(
 }
 
 function backoffWait(untilUs: number): Wait {
-  return untilUs === SUSPENDED_US
-    ? { reason: 'children', untilUs: 0 }
-    : { reason: 'backoff', untilUs };
+  return untilUs === HELD_US ? { reason: 'children', untilUs: 0 } : { reason: 'backoff', untilUs };
 }
 
 /** The limit that holds back a message that could be delivered otherwise. */

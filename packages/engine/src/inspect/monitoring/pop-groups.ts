@@ -1,7 +1,7 @@
 // Metrics of the groups that are in pop mode, or that were in it or tried to enter it while this
 // node led.
 
-import { SUSPENDED_US, tenantField } from '@queen-ts/protocol';
+import { tenantField } from '@queen-ts/protocol';
 import { largerHold, retentionHoldOf } from '../../messaging/pop-mode/retention-hold.ts';
 import type { RetentionHold } from '../../messaging/pop-mode/retention-hold.ts';
 import type { GroupState } from '../../state/queue-state.ts';
@@ -85,7 +85,7 @@ function addHandout(view: EngineView, tally: Tally, row: number): void {
   const { handouts } = view.state;
   // A lease whose expiry has not been processed counts as live, as it does in `leased`.
   if (!handouts.isLeased(row) && isReady(view, tally.group, row)) tally.ready += 1;
-  if (handouts.visibleUs.get(row) !== SUSPENDED_US)
+  if (!handouts.isStopped(row))
     tally.oldestUs = Math.min(tally.oldestUs, handouts.firstUs.get(row));
   const cursorRow = handouts.cursorOf(row);
   if (handouts.first(cursorRow) === row)

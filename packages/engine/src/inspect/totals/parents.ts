@@ -1,6 +1,5 @@
 // The lag of a group without the jobs that wait for their children (ADR 0110). No worker can shorten that wait.
 
-import { SUSPENDED_US } from '@queen-ts/protocol';
 import type { GroupState } from '../../state/queue-state.ts';
 import { BucketTable } from '../../state/totals/bucket-table.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -9,7 +8,7 @@ import { BUCKET_UNITS, cursorLag, timeByOrdinal } from './lag.ts';
 
 /** Whether a job of a group may be waiting for its children. */
 export function mayHaveParents({ state }: EngineView, group: GroupState): boolean {
-  if (group.isPopMode) return group.suspendedHandouts > 0;
+  if (group.isPopMode) return group.heldHandouts > 0;
   return group.queue.jobCount > 0 && state.skips.hasAnyHeld;
 }
 
@@ -49,10 +48,10 @@ export function* findOldestBesideParents(view: EngineView, group: GroupState): R
 function timeBesideParents(view: EngineView, group: GroupState, row: number): number | undefined {
   const { blocks, cursors, handouts, partitions } = view.state;
   const cursorRow = cursors.find(row, group.number);
-  if (cursors.backoffUntilUs(cursorRow) === SUSPENDED_US) return Infinity;
+  if (cursors.isStopped(cursorRow)) return Infinity;
   let handout = handouts.first(cursorRow);
   let parents = 0;
-  for (; handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US; parents += 1)
+  for (; handout !== 0 && handouts.isStopped(handout); parents += 1)
     handout = handouts.next(handout);
   if (parents === 0) return undefined;
   view.charge(parents);

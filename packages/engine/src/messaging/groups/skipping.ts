@@ -1,6 +1,6 @@
 // Moves a group past its skipped offsets, and stops it at its held ones, in both delivery modes.
 
-import { EFFECT, EXIT, SUSPENDED_US } from '@queen-ts/protocol';
+import { EFFECT, EXIT, HELD_US } from '@queen-ts/protocol';
 import type { CursorPutEffect } from '@queen-ts/protocol';
 import { newCursor } from '../../state/cursors.ts';
 import type { GroupAt } from '../../state/job-events.ts';
@@ -118,14 +118,14 @@ export function stopAtHeld(context: PlanContext, at: GroupAt, offset: number): b
       charged: 0,
       failures: 0,
       error: '',
-      ...waiting(SUSPENDED_US),
+      ...waiting(HELD_US),
     });
   } else {
     const cursor =
       cursorRow === 0
         ? newCursor(partition, group, seedOfGroup(state, at.group, at.row))
         : released(readCursor(state, cursorRow));
-    const retries = { ...NO_RETRIES, backoffUntilUs: SUSPENDED_US };
+    const retries = { ...NO_RETRIES, backoffUntilUs: HELD_US };
     // Conflation skips the older messages now, so that the next claim starts at this one.
     const moved = at.group.conflation ? movedTo(cursor, Math.max(cursor.next, offset)) : cursor;
     context.emit({ ...moved, ...NO_ATTEMPT, retryCount: 0, retries });

@@ -1,7 +1,6 @@
 // Claims for a group of a pool: from its flows in their order, and within the limits of each key and of the total.
 
 import type { EmptyReason } from '@queen-ts/protocol';
-import { SUSPENDED_US } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { TOTAL } from '../../state/pools/keys.ts';
 import type { Member, Room } from '../../state/pools/pool.ts';
@@ -90,7 +89,7 @@ function isDrained(
 ): boolean {
   const cursorRow = cursors.find(row, group.number);
   if (cursorRow === 0) return false;
-  if (!group.isPopMode) return cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
+  if (!group.isPopMode) return cursors.isStopped(cursorRow);
   return (
     handouts.phases.ready(cursorRow) === 0 &&
     handouts.fresh(cursorRow, cursors.next.get(cursorRow)) >= partitions.tail.get(row)

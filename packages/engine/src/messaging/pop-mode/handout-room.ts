@@ -2,7 +2,7 @@
 // of all groups, of which each tenant, queue, group and partition has a share (ADR 0020).
 
 import { shareOf } from '@queen-ts/base';
-import { SUSPENDED_US } from '@queen-ts/protocol';
+import { HELD_US } from '@queen-ts/protocol';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
@@ -19,8 +19,8 @@ export interface Cap {
 /** The hand-outs of a cursor that count against caps. Waiting parents do not, because their children need the room. */
 export function cappedCount({ handouts }: State, group: GroupState, cursorRow: number): number {
   const open = handouts.open(cursorRow);
-  if (group.suspendedHandouts === 0 || open === 0) return open;
-  return open - handouts.phases.waitsAt(cursorRow, SUSPENDED_US - 1).running;
+  if (group.heldHandouts === 0 || open === 0) return open;
+  return open - handouts.phases.waitsAt(cursorRow, HELD_US - 1).running;
 }
 
 /** How many more hand-outs the shares allow a partition that has `open` of them. */
@@ -48,8 +48,7 @@ export function capOf(
   const ofQueue = queueRoomOf(group, ofTenant);
   const ofGroup = roomWithin(ofQueue, group.cappedHandouts);
   const { handoutsMax, handouts } = state;
-  if (handouts.count - handouts.suspendedCount >= handoutsMax)
-    return entriesCap('cluster', handoutsMax);
+  if (handouts.count - handouts.heldCount >= handoutsMax) return entriesCap('cluster', handoutsMax);
   if (ofTenant <= 0) return entriesCap('tenant', ofTenant + (queue.tenantUsage?.handouts ?? 0));
   if (ofQueue <= 0) return entriesCap('queue', ofQueue + queue.handouts);
   if (ofGroup <= 0) return entriesCap('group', ofGroup + group.cappedHandouts);
@@ -64,7 +63,7 @@ function tenantRoomOf({ handoutsMax, handouts }: State, { queue }: GroupState): 
   const own = queue.tenantUsage?.handouts ?? 0;
   return roomOf(queue.tenant, {
     max: handoutsMax,
-    total: handouts.count - handouts.suspendedCount,
+    total: handouts.count - handouts.heldCount,
     own,
   });
 }

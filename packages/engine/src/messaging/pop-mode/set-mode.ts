@@ -68,7 +68,7 @@ export function planSetMode(
     command.mode !== before.mode &&
     command.inFlight === 'force' &&
     known?.isPopMode &&
-    known.suspendedHandouts > 0
+    known.heldHandouts > 0
   )
     return outcomeOf(
       'inFlight',

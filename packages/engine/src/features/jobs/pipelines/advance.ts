@@ -1,6 +1,6 @@
 // The leader's background work on parents: the next step, and the failure with a child.
 
-import { END_REASON, SUSPENDED_US } from '@queen-ts/protocol';
+import { END_REASON } from '@queen-ts/protocol';
 import { fileDeadLetter } from '../../../messaging/dead-letters/file.ts';
 import { appendNotices } from '../../../messaging/dead-letters/notices.ts';
 import { NO_ATTEMPT, movedTo, readCursor } from '../../../messaging/groups/cursor-row.ts';
@@ -106,7 +106,7 @@ function isReached(state: State, at: GroupAt, offset: number): boolean {
   const isNext = at.group.conflation
     ? state.skips.nextHeld(at, next) === offset
     : unsettledRun(handouts, cursorRow, next).from === offset;
-  return isNext && cursors.backoffUntilUs(cursorRow) === SUSPENDED_US;
+  return isNext && cursors.isStopped(cursorRow);
 }
 
 /** Ends the message as a worker's `dlq` ack does. */

@@ -2,6 +2,7 @@
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test, vi } from 'vitest';
+import { describePartition } from '../../../inspect/explain/wait.ts';
 import { EngineDriver, jobsCommand } from '../../../testing.ts';
 import { setPool } from '../../../testing/pool-fixtures.ts';
 import { budgetBytes } from '../../quotas/holders.ts';
@@ -21,6 +22,19 @@ test('a parent fails with its child without a pop, after a parent behind it has 
   planDue();
   expect(statesOf('first', 'second')).toEqual(['failed', 'waiting']);
   expect(pop('p').messages).toMatchObject([{ data: 'second', step: 1 }]);
+});
+
+test('explain names the children of a parent that no claim has met yet', () => {
+  const { driver, submit, pop, waitFor } = start();
+  submit({ id: 'first', partition: 'p' }, { id: 'second', partition: 'p' });
+  waitFor('second', pop('p'), { id: 'child' });
+  const [first] = pop('p').messages;
+  driver.ack([{ ...first, partition: first.partitionNumber }], 'g');
+  const view = driver.replica.view(driver.nowUs);
+  const queue = view.queueNamed('q');
+  const reader = { queue, name: 'g', group: queue.groupByName('g') };
+  const row = view.state.partitions.numbers.get(first.partitionNumber);
+  expect(describePartition(view, reader, row)).toMatchObject({ reason: 'children', ready: 0 });
 });
 
 test('a job that depends on a shared sibling is cancelled with both parents, and does not fail', () => {

@@ -1,7 +1,6 @@
 // Lets a group go on with a job that has waited for its children. Until then the job's offset is held, and after a seek, a
 // repair or a change of mode the next claim stops there again.
 
-import { SUSPENDED_US } from '@queen-ts/protocol';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
 import { readHandout, waiting } from '../../../messaging/pop-mode/handout-row.ts';
@@ -57,11 +56,10 @@ export function stepResume(context: PlanContext, key: Uint8Array): void {
     const cursorRow = cursors.find(row, group.number);
     if (cursorRow === 0) continue;
     const isFreed =
-      cursors.backoffUntilUs(cursorRow) === SUSPENDED_US &&
-      !waitsBefore(state, { group, row }, cursorRow, place.offset);
+      cursors.isStopped(cursorRow) && !waitsBefore(state, { group, row }, cursorRow, place.offset);
     if (isFreed) context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
-    const handout = group.suspendedHandouts && handouts.find(cursorRow, place.offset);
-    const isHeld = handout !== 0 && handouts.visibleUs.get(handout) === SUSPENDED_US;
+    const handout = group.heldHandouts && handouts.find(cursorRow, place.offset);
+    const isHeld = handout !== 0 && handouts.isStopped(handout);
     if (isHeld)
       context.emit({
         ...readHandout(state, handout),
