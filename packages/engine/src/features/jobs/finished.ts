@@ -15,7 +15,13 @@ import { archivedIn } from './archive/page.ts';
 import type { JobPage, Slot } from './archive/page.ts';
 import { hashOfPartition, mayBeLinked, pageRemoval, vacate } from './archive/pages.ts';
 import { removeJob } from './cancellation/tombstones.ts';
-import { firstDependentLink, mayStillRun, unlinkDependencies } from './dependencies/links.ts';
+import { isKeptForParent } from './dependencies/kept-children.ts';
+import {
+  LINK_KINDS,
+  firstDependentLink,
+  mayStillRun,
+  unlinkDependencies,
+} from './dependencies/links.ts';
 import { isUnsettled } from './places.ts';
 import { SIDE, lastNumber, sideKey } from './records/keys.ts';
 import type { FinishedJobs, JobTally, QueueJobs } from './records/lists.ts';
@@ -73,9 +79,11 @@ function removeArchived(
 ): { readonly needed: Job[]; readonly againCount: number } {
   const { state } = context;
   const jobs = state.feature(Jobs);
-  const checksLinks = jobs.side.count > 0 && mayBeLinked(state, page);
-  const isLinked = ({ serial }: Slot): boolean =>
-    checksLinks && [SIDE.READER, SIDE.WAITER].some((it) => jobs.firstEdge(page.tenant, it, serial));
+  const checksLinks = mayBeLinked(state, page);
+  const isLinked = (slot: Slot): boolean =>
+    checksLinks &&
+    (LINK_KINDS.some((it) => jobs.firstEdge(page.tenant, it, slot.serial)) ||
+      (page.state === 'completed' && isKeptForParent(jobs, archivedIn(slot).job)));
   const left = { needed: [] as Job[], againCount: 0 };
   const free = slots.filter((slot) => {
     if (!isLinked(slot)) return true;

@@ -6,6 +6,7 @@ import type { EffectOf } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
+import { isKeptForParent } from '../dependencies/kept-children.ts';
 import { addressOf, appendData, loadData, loggedBytes } from '../records/data.ts';
 import { hashOfId, hashOfSerial } from '../records/keys.ts';
 import { DATA_FIELDS, JOB_FLAG, hasFlag, isNamed, jobExpiryUs } from '../records/record.ts';
@@ -21,6 +22,9 @@ const EXPIRY_SLACK_US = 1_000_000;
 /** How long the data of a vacated slot stays on disk, unless its page goes before. */
 const REWRITE_US = 3_600_000_000;
 
+/** The shortest time for which a child beyond its expiry is written to a page. */
+const KEPT_US_MIN = 3_600_000_000;
+
 /** The work of moving a job to a page. */
 const JOB_WORK = WORK.ROW;
 
@@ -35,6 +39,15 @@ function needsSerial(job: Job): boolean {
   return isLinkable || isNamed(job) || hasFlag(job, JOB_FLAG.REPLAYED);
 }
 
+/** When a page looks at a job again. A child that its parent still needs stays on disk, for as long again as it has so far. */
+export function archivedExpiryUs(state: State, job: Job): number {
+  const { nowUs } = state;
+  const [ownUs, keptUs] = [jobExpiryUs(job), nowUs + Math.max(KEPT_US_MIN, nowUs - job.finishedUs)];
+  return job.parent !== 0 && ownUs < keptUs && isKeptForParent(state.feature(Jobs), job)
+    ? keptUs
+    : ownUs;
+}
+
 /** The hash under which a page's filter has the jobs of a partition name. */
 export function hashOfPartition(state: State, tenant: string, partition: string): number {
   return hashOfId(state, tenant, partition);
@@ -47,7 +60,10 @@ export function writePage(context: PlanContext, list: readonly ArchivedJob[], ol
   const { archive, rows } = jobs;
   const { tenant, queue, state: end } = list[0]!.job;
   const serials = list.map(({ job }) => job.serial);
-  const times = list.map(({ job }) => ({ finishedUs: job.finishedUs, expiryUs: jobExpiryUs(job) }));
+  const times = list.map(({ job }) => ({
+    finishedUs: job.finishedUs,
+    expiryUs: archivedExpiryUs(state, job),
+  }));
   const baseUs = Math.min(...serials, oldestOf(times));
   const [blockStart, out] = [payload.length, new ByteWriter({ capacity: 160 * list.length })];
   const [added, partitions, shared] = [[] as number[], new Set<string>(), new Set<number>()];

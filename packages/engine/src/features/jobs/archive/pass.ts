@@ -9,7 +9,8 @@ import type { State } from '../../../state/state.ts';
 import { chargeWork } from '../../../state/work.ts';
 import { splitTableKey } from '../../../tables/table-keys.ts';
 import { leavePlaces, mayReturn } from '../cancellation/tombstones.ts';
-import { unlink } from '../dependencies/links.ts';
+import { isKeptForParent } from '../dependencies/kept-children.ts';
+import { mayStillRun, unlink } from '../dependencies/links.ts';
 import { isYetToBePassed } from '../places.ts';
 import { loggedBytes, sizeOfData } from '../records/data.ts';
 import { BEYOND, SIDE, lastNumber, sideKey } from '../records/keys.ts';
@@ -23,14 +24,13 @@ import {
   isCancelledJob,
   isFinished,
   isNamed,
-  jobExpiryUs,
   mayRunAgain,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { hasArchive, setSide } from '../records/write.ts';
 import type { ArchivedJob } from './page.ts';
-import { writePage } from './pages.ts';
+import { archivedExpiryUs, writePage } from './pages.ts';
 
 /** The jobs of a full page, and how long fewer wait for one. */
 const PAGES = { jobsMax: 256, waitUs: 600_000_000 };
@@ -184,6 +184,11 @@ class Filling {
           job.places.filter((it) => mayReturn(context.state, it)),
         );
       if ((dependencies ?? children) && !mayRunAgain(job)) unlink(context, job);
+      const link =
+        job.state === 'completed' &&
+        job.parent !== 0 &&
+        sideKey(job.tenant, SIDE.READER, job.serial, job.parent);
+      if (link && side.get(link) !== undefined) setSide(context, link);
       const key = job.alias && sideKey(job.tenant, SIDE.ALIAS, ...job.alias);
       const row = key && side.get(key);
       if (row && lastNumber(row.value) === job.serial) setSide(context, key);
@@ -199,7 +204,7 @@ function mustStay(state: State, job: Job): boolean {
   if (!isFinished(job) || job.blockers > 0 || hasMessageRow(job)) return true;
   // A record of release 0.4.0 keeps the size and the expiry of its KV row.
   if (job.rowBytes !== undefined || hasFlag(job, JOB_FLAG.UNACKED)) return true;
-  if (jobExpiryUs(job) <= state.nowUs + RECHECK_US_MIN) return true;
+  if (archivedExpiryUs(state, job) <= state.nowUs + RECHECK_US_MIN) return true;
   if (isCancelledJob(job) && isYetToBePassed(state, job)) return true;
   if (!isNamed(job)) return false;
   const jobs = state.feature(Jobs);
@@ -208,6 +213,10 @@ function mustStay(state: State, job: Job): boolean {
   if ((step > 0 && jobs.lists.byParent.first([serial])) || (parent !== 0 && mayRunAgain(job)))
     return true;
   const reader = jobs.firstEdge(tenant, SIDE.READER, serial);
+  // `keepFinishedJobs` would bring a job that it cannot remove back into memory at once.
+  const isCounted = state.tenants.queuesOf(tenant).get(job.queue)?.options.keepFinishedJobs;
+  if (isCounted && ((reader && mayStillRun(jobs, reader)) || isKeptForParent(jobs, job)))
+    return true;
   return (
     jobs.firstEdge(tenant, SIDE.WAITER, serial) !== undefined ||
     (reader !== undefined && jobs.isPending(lastNumber(reader)))

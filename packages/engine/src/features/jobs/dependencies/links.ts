@@ -21,6 +21,7 @@ import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
+import { isKeptForParent } from './kept-children.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -131,13 +132,15 @@ export function unlinkDependencies(context: PlanContext, job: Job): Job {
   return storeJob(context, job, { ...job, blockers: 0 });
 }
 
-/** The first link by which a dependent may need the record of a job. */
-export function firstDependentLink(
-  jobs: Jobs,
-  { state, tenant, serial }: Job,
-): Uint8Array | undefined {
+/** The first link by which a dependent may need the record of a job. That to its own parent may have no row. */
+export function firstDependentLink(jobs: Jobs, job: Job): Uint8Array | undefined {
+  const { state, tenant, serial, parent } = job;
   if (isOpenState(state)) return undefined;
-  return jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial);
+  const edge =
+    jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial);
+  return (
+    edge ?? (isKeptForParent(jobs, job) ? sideKey(tenant, SIDE.READER, serial, parent) : undefined)
+  );
 }
 
 /** Whether the dependent of a link is open, or can be retried. One that failed with a job does not keep that job. */

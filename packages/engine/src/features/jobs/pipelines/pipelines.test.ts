@@ -2,6 +2,7 @@
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test, vi } from 'vitest';
+import { completed, readDependencies } from '../../../index.ts';
 import { describePartition } from '../../../inspect/explain/wait.ts';
 import { EngineDriver, jobsCommand } from '../../../testing.ts';
 import { setPool } from '../../../testing/pool-fixtures.ts';
@@ -206,6 +207,37 @@ test('cancellations ask the budget for what they store for each group', () => {
   while (count > 0) cancel(`j${--count}`);
   planDue();
   expect(budgetBytes(driver.replica.state)).toBeLessThan(1.1 * 50_000);
+});
+
+test('a backlog that fills the budget goes on after its first pipelines have failed, and those can be retried', () => {
+  const limits = { stateBytesMax: 2_000_000, jobPages: { jobsMax: 32, waitUs: 1_000_000 } };
+  const { driver, submit, pop, waitFor, retry, planDue, statesOf } = start(limits);
+  driver.checksRows = false;
+  for (let i = 0; submit(...named(`p${i}-`, 20)).kind === 'jobs';) i += 1;
+  const pass = (seconds: number) => [driver.wait(seconds), planDue()];
+  const runChildren = (lastStatus: string) => {
+    const { messages } = driver.pop({ queue: 'c', group: 'g', batch: 100 });
+    const acks = messages.map((it) => ({ ...it, partition: it.partitionNumber }));
+    driver.ack([...acks.slice(0, -1), { ...acks.at(-1), status: lastStatus }], 'g');
+    for (const seconds of [100, 3, 3]) pass(seconds);
+  };
+  for (const { id } of named('p0-', 8)) {
+    waitFor(id, pop(id), ...named(`${id}-c`, 50, { queue: 'c', partition: 'c' }));
+    runChildren('dlq');
+  }
+  for (let day = 0; day < 6; day += 1) for (const seconds of [86_400, 2]) pass(seconds);
+  expect(
+    driver.plan({ kind: 'removeJobs', queue: 'c', state: 'completed', olderThanUs: 0 }).removed,
+  ).toBe(0);
+  expect(driver.replica.state.feature(Jobs).archive.pages.count).toBeGreaterThanOrEqual(8);
+  expect(retry('p0-0').retried).toBe(true);
+  planDue();
+  runChildren('completed');
+  expect(pop('p0-0').messages).toMatchObject([{ step: 1 }]);
+  const { jobs } = completed(readDependencies(driver.replica.view(0), 'p0-0', undefined, 1));
+  expect(jobs).toHaveLength(50);
+  for (let day = 0; day < 10; day += 1) pass(86_400);
+  expect(statesOf('p0-1', 'p0-1-c0')).toEqual([undefined, undefined]);
 });
 
 function named(prefix: string, length: number, fields = {}) {
