@@ -6,8 +6,8 @@ import { anonymousBytes, startMarking } from './dead-buffers.ts';
 
 const CHECK_MS = 2000;
 
-/** A quiet thread has ended its collection after this time, and the dead buffers are freed. */
-const MARKING_MS = 1500;
+/** How many quiet checks after a collection return memory. It ends in the background, and other threads free theirs later. */
+const TRIMS = 3;
 
 /** A collection delays requests, so it waits until the core thread works for less than this share of the time. */
 const QUIET_SHARE = 0.02;
@@ -33,14 +33,20 @@ export function afterGrowth(release: () => void, usedBytes: () => number): (busy
 /** Starts to return this process's spare memory. It does nothing on other systems than Linux. */
 export function returnSpareMemory(): void {
   let trim: (() => void) | undefined;
+  let trimsLeft = 0;
   const check = afterGrowth(() => {
     // A collection at once would discard optimized code, and the next burst would spend a second to compile it again.
     startMarking();
-    setTimeout((trim ??= mallocTrim()), MARKING_MS).unref();
+    trimsLeft = TRIMS;
   }, anonymousBytes);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
-    check(performance.eventLoopUtilization(before).utilization);
+    const busy = performance.eventLoopUtilization(before).utilization;
+    if (trimsLeft > 0 && busy < QUIET_SHARE) {
+      trimsLeft -= 1;
+      (trim ??= mallocTrim())();
+    }
+    check(busy);
     before = performance.eventLoopUtilization();
   }, CHECK_MS).unref();
 }
