@@ -158,7 +158,8 @@ export class Review implements BodyReviewer {
   #addsNothing(field: SentField): boolean {
     const { rules } = this.#route;
     const { name } = field;
-    if (rules.unsupported?.includes(name) === true) return field.value[0] === NULL_START;
+    if (rules.unsupported?.includes(name) === true || isLostDelay(name, field.known))
+      return field.value[0] === NULL_START;
     if (this.#refusal !== undefined) return true;
     if (this.#seen.size === FINDINGS_MAX) return !rules.isDestructive;
     return this.#seen.has(`unknown ${name}`) && !this.#meant.has(name);
@@ -168,7 +169,7 @@ export class Review implements BodyReviewer {
     const { rules } = this.#route;
     const { name, source } = sent;
     if (this.#refusal?.code === 'not_supported' || rules.tolerated?.includes(name) === true) return;
-    if (rules.unsupported?.includes(name) === true) {
+    if (rules.unsupported?.includes(name) === true || isLostDelay(name, sent.here)) {
       if (EMPTY_TEXT.test(sent.text())) return;
       const message = `${described(sent)} is not supported by this broker: send the request without it`;
       this.#refusal = new BrokerError('not_supported', message);
@@ -247,6 +248,13 @@ export class Review implements BodyReviewer {
     this.#seen.add(finding);
     return true;
   }
+}
+
+/** Whether it is a delay of a push, on a message that takes none in this form and would be sent too early. */
+function isLostDelay(name: string, known: readonly string[]): boolean {
+  if (name !== 'deliverAt' && name !== 'delayMs') return false;
+  // The parser of timers refuses it, with a code of its own.
+  return known.includes('payload') && !known.includes('timerKey');
 }
 
 function adviceFor({ name, source, here, elsewhere }: Unknown): string | undefined {
