@@ -24,6 +24,7 @@ export { Copies } from './messaging/routing/copies.ts';
 export { ErasureMarks } from './state/erasure-marks.ts';
 export { History } from './state/routing/history.ts';
 export { Submitter } from './features/jobs/submit/names.ts';
+export { JobArchive } from './features/jobs/archive/state.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/records/keys.ts';
 export { decodeChange } from './features/jobs/records/delta.ts';

@@ -1,7 +1,15 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import { Skips, Copies, History, JobTracker, Reserve, Submitter } from '@queen-ts/engine/testing';
+import {
+  Skips,
+  Copies,
+  History,
+  JobArchive,
+  JobTracker,
+  Reserve,
+  Submitter,
+} from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -40,6 +48,11 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     name: 'job-result-lost',
     what: 'an ack completes its job without the result',
     install: changing((it) => (it.kind === 'ack' ? { ...it, reports: undefined } : it)),
+  },
+  {
+    name: 'job-archive-unread',
+    what: 'a job that has moved to disk is unknown',
+    install: () => replaceMethod(JobArchive.prototype, 'withId', () => () => undefined),
   },
   {
     name: 'job-key-unconfined',
