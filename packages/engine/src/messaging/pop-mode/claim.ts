@@ -327,7 +327,7 @@ function blocked({ group }: ClaimTarget, reason: EmptyReason): EmptyReason {
 
 /**
  * Finds the messages in the log, as many as fit.
- * @param gapsFrom the position from which only cancelled jobs lie between the offsets.
+ * @param gapsFrom the position from which only skipped offsets lie between the offsets.
  */
 function take(
   context: PlanContext,
