@@ -62,7 +62,6 @@ test('a child that others share, or whose own name would be too long, stays in D
   const children = [
     { ...child, partition: 'Default' },
     { ...child, key: 'k', followUp: true },
-    { ...child, transactionId: 't' },
     { ...child, queue: 'c'.repeat(300) },
   ];
   expect(await step(broker, 'q', children)).toEqual(children.map(() => 'Default'));
@@ -94,4 +93,14 @@ test('a step needs no room for a partition that it has not named', async () => {
   await broker.client.queue('c').send(0);
   await broker.client.queue('q').submit(0, { partition: 'p', priority: 5 });
   expect(await step(broker, 'q', [{ queue: 'c', payload: 0 }])).toEqual(['Default']);
+});
+
+test('parents share a child by its transaction id, also with a plain submit', async () => {
+  await using broker = await createTestFollower();
+  const children = [{ queue: 'c', payload: 0, transactionId: 't' }];
+  for (const partition of ['a', 'b']) await broker.client.queue('q').submit(0, { partition });
+  expect(await step(broker, 'q', children)).toEqual(['a/children']);
+  await step(broker, 'q', children);
+  await broker.client.queue('c').submit(0, { transactionId: 't' });
+  expect((await broker.client.listJobs({ queue: 'c' })).rows).toHaveLength(1);
 });

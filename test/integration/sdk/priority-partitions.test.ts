@@ -163,6 +163,8 @@ describe('one transactionId with several priorities', () => {
         (await broker.client.queue('q').submit(priority, { transactionId: 't', priority })).id,
       );
     expect(ids.size).toBe(1);
+    const { rows } = await broker.client.listJobs({ queue: 'q' });
+    expect(rows).toMatchObject([{ partition: 'Default.priority-5' }]);
     expect(await stored(broker)).toEqual([5]);
   });
 });

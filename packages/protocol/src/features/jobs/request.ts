@@ -201,9 +201,8 @@ function readItems(array: JsonSource, context: TimersContext, name: string): Job
     if (sent === undefined) throw bad(`${name}[${items.length}] must be an object`);
     try {
       const item = readItem(sent, context);
-      // Other pipelines find a child by its transaction id, or merge into it, only in the same partition.
-      const isShared = item.transactionId !== undefined || item.followUp === true;
-      const isUnplaced = name === 'children' && !isShared && !textIn(sent, 'partition');
+      // The follow-ups of other pipelines merge into a child only in the same partition.
+      const isUnplaced = name === 'children' && !item.followUp && !textIn(sent, 'partition');
       items.push(isUnplaced ? { ...item, isUnplaced } : item);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
@@ -219,10 +218,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   const queue = textIn(sent, 'queue');
   if (queue === undefined) throw bad('queue is missing: send the name of a queue');
   const priority = priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined);
-  const transactionId = keyIn(sent, 'transactionId');
-  // A repeat may have another priority, and finds its job only in the same partition.
-  const partition =
-    textIn(sent, 'partition') ?? defaultPartition(transactionId === undefined ? priority : 0);
+  const partition = textIn(sent, 'partition') ?? defaultPartition(priority);
   const group = textIn(sent, 'group');
   const tooLong = nameBudgetError({
     tenant: utf8Size(context.tenant),
@@ -244,7 +240,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     queue,
     partition,
     group,
-    transactionId,
+    transactionId: keyIn(sent, 'transactionId'),
     key: keyIn(sent, 'key'),
     ...followUpIn(sent, dependsOn),
     delayUs,

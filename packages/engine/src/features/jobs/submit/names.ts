@@ -1,7 +1,12 @@
 // Finds the job that an id, a transaction id or a key names. A name that a caller with limited grants has chosen never
 // answers another caller's submit, unless that is to the same partition.
 
-import { allows, versionOfCapability } from '@queen-ts/protocol';
+import {
+  allows,
+  DEFAULT_PARTITION,
+  isDefaultPartition,
+  versionOfCapability,
+} from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { Scope } from '../../../state/tenancy/scope.ts';
 import { chargeWork } from '../../../state/work.ts';
@@ -17,10 +22,12 @@ const SEARCHED_MAX = 64;
 /** The numbers of the `ALIAS` row for an item's transaction id. */
 export function aliasOf(
   { state, tenant }: Scope,
-  { queue, partition, transactionId }: JobItem,
+  { queue, partition, transactionId, isUnplaced }: JobItem,
 ): Job['alias'] {
   if (transactionId === undefined) return undefined;
-  return hashOfNames(state, tenant, queue, partition, transactionId);
+  // A repeat that names no partition may have another priority or parent.
+  const shared = isUnplaced || isDefaultPartition(partition) ? DEFAULT_PARTITION : partition;
+  return hashOfNames(state, tenant, queue, shared, transactionId);
 }
 
 /** Undefined unless a repeat of the item can be recognised only by its id. */
