@@ -12,6 +12,8 @@ export function tuneRuntime(): void {
   setFlagsFromString('--invocation-count-for-turbofan=1000');
   // V8 would not record a function's first calls. The second queue or checkpoint would then discard most optimized code.
   setFlagsFromString('--no-lazy-feedback-allocation');
+  // A thread's first transfer of a buffer discards all code that reads typed arrays. Now there is none yet.
+  new ArrayBuffer(1).transfer();
 }
 
 /** Threads that start from now on do not shrink their heap in a pause, which would discard their optimized code. */
