@@ -8,7 +8,7 @@ import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { isKeptForParent } from '../dependencies/kept-children.ts';
 import { addressOf, appendData, loadData, loggedBytes } from '../records/data.ts';
-import { hashOfId, hashOfSerial } from '../records/keys.ts';
+import { hashOfId, hashOfSerial, serialKey } from '../records/keys.ts';
 import { DATA_FIELDS, JOB_FLAG, hasFlag, isNamed, jobExpiryUs } from '../records/record.ts';
 import type { Job, JobDraft } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -164,7 +164,8 @@ export function addSerial(context: PlanContext, page: JobPage, serial: number): 
   const hash = hashOfSerial(context.state, serial);
   if (archive.hashes.has(hash, page.number)) return;
   const changed = { ...page, hashCount: page.hashCount + 1 };
-  putPage(context, changed, deadlineOf(page, archive.slots(page)), { added: [hash] });
+  const { deadlineUs } = archive.pages.get(serialKey(page.number))!;
+  putPage(context, changed, deadlineUs, { added: [hash] });
 }
 
 /** Whether any row may name a job of a page by its serial. */

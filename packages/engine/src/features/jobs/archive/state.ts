@@ -29,6 +29,8 @@ export interface FoundInArchive extends ArchivedJob {
   readonly slot: Slot;
 }
 
+type ReadPage = readonly [page: JobPage, slots: readonly Slot[]];
+
 /** What the archive shares with the jobs in memory. */
 interface Accounts {
   readonly lists: JobLists;
@@ -51,7 +53,9 @@ export class JobArchive {
   /** How many pages this node has read. */
   reads = 0;
   /** The pages that were read last, the latest first. */
-  #read: (readonly [page: JobPage, slots: readonly Slot[]])[] = [];
+  #read: ReadPage[] = [];
+  /** By page number: the slots that {@link gather} has copied. */
+  readonly #gathered = new Map<number, ReadPage>();
   readonly #state: State;
   readonly #accounts: Accounts;
 
@@ -84,10 +88,7 @@ export class JobArchive {
 
   /** The slots of a page, vacated ones included. It reads the disk. */
   allSlots(page: JobPage): readonly Slot[] {
-    const { entryIndex: index, blockStart } = page;
-    const known = this.#read.find(
-      ([it]) => it.entryIndex === index && it.blockStart === blockStart,
-    );
+    const known = this.#read.find(([it]) => isSameBlock(it, page));
     if (known !== undefined) return known[1];
     const slots = readSlots(cloneBytes(this.#state.payload.payload(slotsRangeOf(page))));
     this.reads += 1;
@@ -99,6 +100,29 @@ export class JobArchive {
   /** The slots of a page's jobs. */
   slots(page: JobPage): Slot[] {
     return this.allSlots(page).filter((it) => !isVacated(page, it));
+  }
+
+  /**
+   * Reads the pages of some ids once each, and keeps their slots until the next call. Look-ups of those jobs then read
+   * nothing, in any order. Returns false, without reading, if they lie in over `pagesMax` pages.
+   */
+  gather(tenant: string, ids: Iterable<string>, pagesMax: number): boolean {
+    this.#gathered.clear();
+    const hashes = new Set<number>();
+    const pages = new Map<number, JobPage>();
+    for (const id of this.isEmpty ? [] : ids) hashes.add(hashOfId(this.#state, tenant, id));
+    for (const hash of hashes)
+      for (const page of this.#pagesOf(hash, tenant)) pages.set(page.number, page);
+    if (pages.size > pagesMax) return false;
+    for (const page of pages.values()) {
+      const slots = this.allSlots(page).flatMap((slot, i, all) =>
+        hashes.has(slot.idHash)
+          ? { ...slot, bytes: cloneBytes(slot.bytes.subarray(slot.at, all[i + 1]?.at)), at: 0 }
+          : [],
+      );
+      this.#gathered.set(page.number, [page, slots]);
+    }
+    return true;
   }
 
   withId(tenant: string, id: string, hash?: number): FoundInArchive | undefined {
@@ -120,7 +144,7 @@ export class JobArchive {
   withAlias(tenant: string, alias: NonNullable<Job['alias']>): Job | undefined {
     if (this.isEmpty) return undefined;
     const hash = hashOfAlias(alias);
-    return this.#find(hash, tenant, (it) => it.aliasHash === hash)
+    return this.#find(hash, tenant, (it) => it.aliasHash === hash, false)
       .flatMap(({ job }) => (job.alias!.every((it, i) => it === alias[i]) ? job : []))
       .toSorted((a, b) => b.serial - a.serial)[0];
   }
@@ -140,8 +164,10 @@ export class JobArchive {
     if (page !== undefined) this.#count(page, filter?.length ?? oldFilterBytes, 1);
     if (old !== undefined) this.#count(old, oldFilterBytes, -1);
     if (page !== undefined) this.#index(page, 1);
-    if (old && (old.entryIndex !== page?.entryIndex || old.blockStart !== page.blockStart))
+    if (old && !(page && isSameBlock(old, page))) {
       this.#state.releaseRecord(old.blockSize);
+      this.#gathered.delete(number);
+    }
     this.lastNumber = Math.max(this.lastNumber, number);
   }
 
@@ -156,21 +182,32 @@ export class JobArchive {
     });
   }
 
+  /** @param mayUseGathered whether the slots that `isWanted` passes in a page share their `idHash`. */
   #find(
     hash: number,
     tenant: string | undefined,
     isWanted: (slot: Slot) => boolean,
+    mayUseGathered = true,
   ): FoundInArchive[] {
     const found: FoundInArchive[] = [];
+    for (const page of this.#pagesOf(hash, tenant)) {
+      const known = mayUseGathered ? this.#gathered.get(page.number) : undefined;
+      const gathered = known && isSameBlock(known[0], page) ? known[1].filter(isWanted) : [];
+      for (const slot of gathered.length > 0 ? gathered : this.allSlots(page).filter(isWanted))
+        if (!isVacated(page, slot)) found.push({ page, slot, ...archivedIn(slot) });
+    }
+    return found;
+  }
+
+  #pagesOf(hash: number, tenant: string | undefined): JobPage[] {
+    const pages: JobPage[] = [];
     for (const low of this.hashes.pagesOf(hash)) {
       for (let number = low; number <= this.lastNumber; number += PAGE_PERIOD) {
         const page = this.page(number);
-        if (page === undefined || page.tenant !== (tenant ?? page.tenant)) continue;
-        const slots = this.allSlots(page).filter((it) => isWanted(it) && !isVacated(page, it));
-        found.push(...slots.map((slot) => ({ page, slot, ...archivedIn(slot) })));
+        if (page !== undefined && page.tenant === (tenant ?? page.tenant)) pages.push(page);
       }
     }
-    return found;
+    return pages;
   }
 
   #count(page: JobPage, filterBytes: number, sign: number): void {
@@ -192,6 +229,10 @@ export class JobArchive {
     this.byNumber.toggle([list, number], change);
     this.byAge.toggle([list, page.oldestUs, number], change);
   }
+}
+
+function isSameBlock(a: JobPage, b: JobPage): boolean {
+  return a.entryIndex === b.entryIndex && a.blockStart === b.blockStart;
 }
 
 /** The entry of an alias in the hash index. It is never 0. */

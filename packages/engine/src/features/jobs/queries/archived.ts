@@ -4,7 +4,6 @@
 import { utf8Size } from '@queen-ts/base';
 import { JOB_STATES, isGranted } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
-import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { Numbers } from '../../../tables/sorted-rows.ts';
 import { archivedIn, recordIn, slotsRangeOf } from '../archive/page.ts';
@@ -14,7 +13,7 @@ import { BEYOND, hashOfSerial } from '../records/keys.ts';
 import { FIRST_END, TEXT, hasText, isInPartitions } from '../records/record.ts';
 import type { Job, JobPartitions } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { jobTallies } from './read.ts';
+import { PAGE_READ_UNITS, jobTallies } from './read.ts';
 
 /** The work of testing a page's filter, and of decoding a record. */
 const FILTER_UNITS = 12;
@@ -168,7 +167,7 @@ function* slotsOf(
     return page === undefined || (payload.stored?.prefetchRange(slotsRangeOf(page)) ?? true);
   });
   const page = archive.page(number);
-  view.charge(BLOCK_READ_UNITS);
+  view.charge(PAGE_READ_UNITS);
   const slots = page === undefined ? [] : archive.slots(page);
   const isAscii = partition !== undefined && utf8Size(partition) === partition.length;
   return isAscii ? slots.filter((it) => hasText(recordIn(it), TEXT.PARTITION, partition)) : slots;

@@ -18,6 +18,7 @@ import {
   readJobSummary,
   requireJob,
   viewOfJob,
+  withPageReads,
 } from './read.ts';
 import type { JobView } from './read.ts';
 import { Jobs } from '../records/state.ts';
@@ -148,7 +149,7 @@ export function* readJobPage(
     if (page.length === limit || bytes >= JOB_PAGE_BYTES)
       return { jobs: page, next: page.at(-1)!.job.serial };
     if (view.spend(JOB_READ_UNITS)) yield;
-    const job = jobs.find(view.scope.tenant, id);
+    const job = withPageReads(view, () => jobs.find(view.scope.tenant, id));
     if (job?.serial !== serial || job.state !== (state ?? job.state)) continue;
     if (!isInPartitions(job, filter)) continue;
     page.push(viewOfJob(view, job));

@@ -38,6 +38,9 @@ import { countExpiredLeases, hasExpiredLease } from './expired-leases.ts';
 /** The work of finding and decoding a record. */
 export const JOB_READ_UNITS = 48;
 
+/** The work of reading a page of the archive, and of decoding its slots. */
+export const PAGE_READ_UNITS = 4 * BLOCK_READ_UNITS;
+
 /** The work of finding the state of a record. */
 const STATE_READ_UNITS = 16;
 
@@ -66,10 +69,19 @@ export interface JobView {
 export type JobMessage = SealedPayload &
   Pick<Job, 'queue' | 'partition'> & { readonly headers: Uint8Array };
 
+/** Runs look-ups of jobs, and counts the pages of the archive that they read. */
+export function withPageReads<T>(view: EngineView, lookUp: () => T): T {
+  const { archive } = view.state.feature(Jobs);
+  const before = archive.reads;
+  const found = lookUp();
+  view.charge((archive.reads - before) * PAGE_READ_UNITS);
+  return found;
+}
+
 export function viewOfJob(view: EngineView, job: Job): JobView {
   const jobs = view.state.feature(Jobs);
   const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
-  const children = job.step === 0 ? undefined : countChildren(view, job);
+  const children = job.step === 0 ? undefined : withPageReads(view, () => countChildren(view, job));
   const listed = (dependsOn?.length ?? 0) + (children?.['total'] ?? 0);
   const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * listed;
   view.keep(sizeBytes - JOB_BYTES);
@@ -143,12 +155,13 @@ export function* readJobsById(
   for (const id of ids) {
     if (view.spend(JOB_READ_UNITS)) yield;
     found.readCount += 1;
-    const serial = scope.grants === undefined ? jobs.serialOf(scope.tenant, id) : 0;
+    const serial =
+      scope.grants === undefined ? withPageReads(view, () => jobs.serialOf(scope.tenant, id)) : 0;
     if (onlyEnded && serial !== 0 && jobs.isPending(serial)) {
       leaveOut(id, serial);
       continue;
     }
-    const job = jobs.inMemory(serial) ?? visibleJob(scope, id);
+    const job = jobs.inMemory(serial) ?? withPageReads(view, () => visibleJob(scope, id));
     if (job === undefined) found.missing.push(id);
     else if (onlyEnded && isPending(job)) leaveOut(id, job.serial);
     else bytes += found.jobs[found.jobs.push(viewOfJob(view, job)) - 1]!.sizeBytes;

@@ -9,7 +9,7 @@ import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/d
 import { JOB_FLAG, hasFlag, isPending, isResultLost } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { JOB_PAGE_BYTES, JOB_READ_UNITS, requireJob } from './read.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, requireJob, withPageReads } from './read.ts';
 
 /** The most results that a response without pages has. Those of release 0.5.0 were smaller. */
 const UNPAGED_BYTES_MAX = 64 * 1024 * 1024;
@@ -50,17 +50,21 @@ export function* readDependencies(
   // The submitter of a follow-up has not named the job before it.
   const named = isTolerant || isParent ? [] : dependenciesOf(view.state, owner);
   const list = (isParent ? awaitedBy(view.state, owner) : (named ?? [])).slice(from);
-  const get = (serial: number): Job | undefined => view.state.feature(Jobs).get(serial);
-  if (from === undefined) {
-    view.charge(list.length * JOB_READ_UNITS);
-    if (list.reduce((sum, [, it]) => sum + sizeOfData(get(it)?.result), 0) > UNPAGED_BYTES_MAX)
+  const get = (serial: number): Job | undefined =>
+    withPageReads(view, () => view.state.feature(Jobs).get(serial));
+  // The address of its data may not outlast a slice.
+  const parent = isParent ? withLoadedData(view.state, owner) : undefined;
+  view.keep(isParent ? dataBytes(owner) : 0);
+  let resultBytes = 0;
+  for (const [, serial] of from === undefined ? list : []) {
+    resultBytes += sizeOfData(get(serial)?.result);
+    if (resultBytes > UNPAGED_BYTES_MAX)
       throw new BrokerError(
         'too_large',
         `the results of the job's dependencies total over ${UNPAGED_BYTES_MAX} bytes: read them in pages with "from", or upgrade the SDK`,
       );
+    if (view.spend(JOB_READ_UNITS)) yield;
   }
-  const parent = isParent ? withLoadedData(view.state, owner) : undefined;
-  view.keep(isParent ? dataBytes(owner) : 0);
   const jobs: AwaitedJob[] = [];
   const found = {
     jobs,

@@ -45,11 +45,10 @@ const SIDE_BYTES = 48;
 const LISTED_BYTES = 22;
 const KEY_BYTES = 64;
 
-/** How many pages of the archive one request may read. Only dependencies can need as many. */
+/** How many pages of the archive the dependencies of one request may lie in. */
 const PAGE_READS_MAX = 2 * JOB_LIMITS.perRequest;
 
-const TOO_MANY_READS: Refused = {
-  kind: 'refused',
+const TOO_MANY_READS: ItemError = {
   code: 'too_large',
   message: 'the jobs of this request depend on too many jobs that ended long ago: split it',
 };
@@ -74,12 +73,10 @@ export function prepareJobs(
   const { isAtomic } = admission;
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
   const refused: JobsOutcome['refused'][number][] = [];
-  const { archive } = context.state.feature(Jobs);
-  const readsMax = archive.reads + PAGE_READS_MAX;
   for (const [position, item] of command.items.entries()) {
-    if (archive.reads > readsMax) return TOO_MANY_READS;
     const refusal = admission.add(position, item, ids[position]!);
     if (refusal === undefined) continue;
+    if (refusal === TOO_MANY_READS) return { kind: 'refused', ...TOO_MANY_READS };
     admission.refusedIds.add(ids[position]!);
     const { code, message } = refusal;
     if (isAtomic || code === 'encryption_required')
@@ -147,10 +144,12 @@ class Admission {
   readonly #rows: (readonly [JobItem, number])[] = [];
   /** The part of the items that find the job of their key, and store only their transaction id. */
   #aliasBytes = 0;
+  /** The items, until the first new job with dependencies has gathered those of all. */
+  #ungathered: readonly JobItem[] | undefined;
 
   constructor(
     context: PlanContext,
-    { producerSub, step }: JobsCommand,
+    { producerSub, step, items }: JobsCommand,
     transaction?: TransactionCommand,
   ) {
     this.submitter = new Submitter(context.scope);
@@ -158,6 +157,7 @@ class Admission {
     this.#transaction = transaction;
     this.#pushedIds = jobIdsOfPush(transaction?.push);
     this.#context = context;
+    this.#ungathered = items;
     this.#subBytes = utf8Size(producerSub ?? '');
   }
 
@@ -259,6 +259,13 @@ class Admission {
     position: number,
     { dependsOn, delayUs, missingDependency }: JobItem,
   ): ItemError | undefined {
+    if (dependsOn.length > 0 && this.#ungathered !== undefined) {
+      const { state, scope } = this.#context;
+      const ids = new Set(this.#ungathered.flatMap((it) => it.dependsOn));
+      this.#ungathered = undefined;
+      if (!state.feature(Jobs).archive.gather(scope.tenant, ids, PAGE_READS_MAX))
+        return TOO_MANY_READS;
+    }
     const missing = dependsOn.filter((id) => !this.#knows(id));
     if (missing.length > 0) this.missing.set(position, new Set(missing));
     // The caller may send a refused item again, so its dependants must not fail.

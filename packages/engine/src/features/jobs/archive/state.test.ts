@@ -1,0 +1,89 @@
+// How many pages of the archive a request reads without a pause.
+
+import { expect, test } from 'vitest';
+import { completed } from '../../../state/view.ts';
+import type { Read } from '../../../state/view.ts';
+import { dump, EngineDriver, jobsCommand } from '../../../testing.ts';
+import { readJobPage } from '../queries/list.ts';
+import { readJob, readJobsById } from '../queries/read.ts';
+import { readDependencies } from '../queries/results.ts';
+import { Jobs } from '../records/state.ts';
+
+/** Completes and archives jobs. In `ids`, each lies in another page than the one before it. */
+function start(pageCount: number, jobsMax: number) {
+  const driver = new EngineDriver({ jobPages: { jobsMax, waitUs: 1_000_000 } });
+  driver.checksRows = false;
+  const { archive } = driver.engine.state.feature(Jobs);
+  const submit = (items: object[]) =>
+    driver.plan(
+      jobsCommand(
+        items.map((it) => ({ queue: 'q', group: 'g', partition: 'p', payload: '1', ...it })),
+        driver.mintId(items.length),
+      ),
+    );
+  const ids = Array.from(
+    { length: pageCount * jobsMax },
+    (_, i) => `j${(i % pageCount) * jobsMax + Math.floor(i / pageCount)}`,
+  );
+  for (let from = 0; from < ids.length; from += 500) {
+    submit(ids.slice(from, from + 500).map((_, i) => ({ id: `j${from + i}` })));
+    const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 500 });
+    driver.ack(
+      messages.map((it) => ({ ...it, partition: it.partitionNumber })),
+      'g',
+    );
+  }
+  for (let i = 0; i < 2; i += 1) {
+    driver.wait(5);
+    while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
+      driver.cycle(() => driver.engine.planDue());
+  }
+  expect(archive.pages.count).toBe(pageCount);
+  const thousands = Array.from({ length: Math.ceil(ids.length / 1000) }, (_, i) => ({
+    id: `after-${i}`,
+    dependsOn: ids.slice(1000 * i, 1000 * (i + 1)),
+  }));
+  return { driver, archive, submit, ids, thousands };
+}
+
+test('a submit reads each page of its dependencies once', () => {
+  const { driver, archive, submit, ids } = start(50, 2);
+  const before = archive.reads;
+  const items = Array.from({ length: 20 }, (_, i) => ({ id: `after-${i}`, dependsOn: ids }));
+  expect(submit(items)).toMatchObject({ kind: 'jobs', refused: [] });
+  expect(archive.reads - before).toBeLessThanOrEqual(50);
+  expect(completed(readJob(driver.replica.view(0), 'after-19')).job.state).toBe('waiting');
+  expect(dump(driver.engine)).toEqual(dump(driver.replica));
+});
+
+test('the order of dependencies in few pages does not matter', () => {
+  const { submit, thousands } = start(16, 250);
+  expect(submit(thousands)).toMatchObject({ kind: 'jobs', refused: [] });
+});
+
+test('dependencies in over 2,000 pages are refused', () => {
+  const { submit, thousands } = start(2001, 1);
+  expect(submit(thousands)).toMatchObject({ kind: 'refused', code: 'too_large' });
+});
+
+test('a read pauses after a few pages', () => {
+  const { driver, archive, submit, ids, thousands } = start(100, 1);
+  submit(thousands);
+  const mostInSlice = (read: Read<unknown>): number => {
+    let most = 0;
+    for (let isDone = false; !isDone;) {
+      const before = archive.reads;
+      isDone = read.next().done === true;
+      most = Math.max(most, archive.reads - before);
+    }
+    return most;
+  };
+  const filter = { queue: 'q', state: undefined, limit: 100, before: Number.MAX_SAFE_INTEGER };
+  for (const read of [
+    readJobsById(driver.engine.view(0), ids, true),
+    readDependencies(driver.engine.view(0), 'after-0', undefined),
+    readDependencies(driver.engine.view(0), 'after-0', 0),
+    readJobPage(driver.engine.view(0), filter),
+  ])
+    expect.soft(mostInSlice(read)).toBeLessThan(20);
+});
