@@ -10,7 +10,7 @@ const [A, B, C, D] = AWKWARD_TEXTS as [string, string, string, string];
 
 /** Queue names; their dots make labels. The last is no valid name of a topic. */
 export const QUEUES = [A, `${A}.${A}`, `${B}.${C}.${D}`] as const;
-export const PARTITIONS = ['Default', A, C, AWKWARD_TEXTS.at(-1)!] as const;
+export const PARTITIONS = ['Default', A, C, AWKWARD_TEXTS.at(-1)!, 'Default.priority-3'] as const;
 export const GROUPS = [QUEUE_MODE_GROUP, A, B] as const;
 export const TRANSACTION_IDS = [A, B, C, D, ...BROKER_TEXTS];
 const LABELS = ['', '', A, B, C, A, D, 'x'] as const;
@@ -118,6 +118,7 @@ export type Operation =
       readonly queue: number;
       readonly mode: 'merge' | 'replace';
       readonly options: QueueOptionsPatch;
+      readonly ifExists?: boolean;
     }
   | { readonly op: 'delete'; readonly queue: number }
   | { readonly op: 'wait'; readonly ms: number }
@@ -133,6 +134,7 @@ export type Operation =
       readonly group: number;
       /** Seconds before now, or the end. */
       readonly target: 'end' | number;
+      readonly ifExists?: boolean;
       readonly budget: number;
     }
   | {
@@ -363,6 +365,7 @@ const configure = fc.record({
   op: fc.constant('configure' as const),
   queue,
   mode: pick('merge', 'merge', 'merge', 'replace'),
+  ifExists: pick(false, false, true),
   options: fc
     .record(optionValues, { requiredKeys: [] })
     .map((options) => options as QueueOptionsPatch),
@@ -409,6 +412,7 @@ const admin = fc.oneof(
     partition: fc.option(partition, { freq: 2 }),
     group,
     target: pick('end', 0, 1, 5, 60, 3600),
+    ifExists: fc.boolean(),
     budget: pick(1, 2, 100),
   }),
   fc.record({

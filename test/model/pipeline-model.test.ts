@@ -39,6 +39,10 @@ class Run {
   readonly #shares: boolean;
   /** Whether submits name children. */
   readonly #finds: boolean;
+  /** Whether some children name no partition. */
+  readonly #places: boolean;
+  /** Whether an ordered group, which never reads, is beside the one in pop mode. */
+  readonly #hasIdleGroup: boolean;
   readonly #jobs = [];
   /** By partition, the jobs whose messages are not settled. */
   readonly #lines = Object.fromEntries(PARTITIONS.map((it) => [it, []]));
@@ -58,6 +62,9 @@ class Run {
     this.#isPopMode = this.#dice.chance(0.5);
     this.#shares = seed % 3 === 0;
     this.#finds = seed % 5 === 4;
+    this.#places = [0, 1, 3].includes(seed % 7);
+    this.#hasIdleGroup = this.#isPopMode && [0, 1].includes(seed % 7);
+    if (this.#hasIdleGroup) this.#driver.pop({ ...AT, group: 'idle' });
     const options = { backoffMs: [0], maxDeliveries: 0, invisibleMs: 300_000 };
     if (this.#isPopMode) setMode(this.#driver, { options });
   }
@@ -79,14 +86,14 @@ class Run {
       this.#compare(`step ${i}: ${step}`);
     }
     for (let left = 2 * this.#jobs.length; left > 0 && this.#jobs.some(isOpen); left -= 1)
-      for (const partition of PARTITIONS) {
+      for (const partition of Object.keys(this.#lines)) {
         this.#driver.wait(10);
         this.work(partition, 'completed');
         this.#compare('the end');
       }
     expect(this.#jobs.filter(isOpen).map(({ id }) => id)).toEqual([]);
     // A cancelled record stays until its group has passed the message.
-    for (const partition of PARTITIONS) this.work(partition);
+    for (const partition of Object.keys(this.#lines)) this.work(partition);
     this.#driver.wait(30 * 86_400);
     for (let round = 0; round < 40; round += 1) {
       this.#plan();
@@ -129,7 +136,11 @@ class Run {
 
   /** Pops one message of a partition, and settles it. */
   work(
-    partition = this.#dice.pick(PARTITIONS),
+    partition = this.#dice.pick(
+      Object.keys(this.#lines).filter(
+        (it) => PARTITIONS.includes(it) || this.#lines[it].length > 0,
+      ),
+    ),
     action = this.#dice.pick(['step', 'step', 'completed', 'completed', 'dlq', 'failed']),
   ): void {
     const line = this.#lines[partition];
@@ -187,6 +198,10 @@ class Run {
         this.#newJob({ parent: job, needs: children.filter(() => this.#dice.chance(0.2)) }),
       );
     const own = [...children];
+    for (const it of own.filter(() => this.#places && this.#dice.chance(0.5))) {
+      Object.assign(it, { isUnplaced: true, partition: this.#childPartition(job) });
+      this.#lines[it.partition] ??= [];
+    }
     // The id of another parent's child names that job.
     const others = this.#jobs.filter(
       (it) => it.parent && it.parent !== job && isOpen(it) && !it.isHeld,
@@ -202,11 +217,16 @@ class Run {
       ),
       step,
     };
+    for (const [i, { isUnplaced }] of own.entries())
+      if (isUnplaced) Object.assign(command.items[i], { partition: 'Default', isUnplaced });
     const isStuck = children.some((it) => this.#awaits(it, job, new Set()));
     const { kind } = this.#driver.plan(command);
     expect(kind).toBe(isStuck ? 'refused' : 'jobs');
     if (isStuck) return false;
-    if (this.#dice.chance(0.3)) expect(this.#driver.plan(command).kind).toBe('jobs');
+    if (this.#dice.chance(0.3))
+      expect(this.#driver.plan(command).found.map(({ id }) => id)).toEqual(
+        children.map(({ id }) => id),
+      );
     this.#plan();
     for (const it of own) this.#add(it);
     Object.assign(job, {
@@ -219,6 +239,16 @@ class Run {
       stepMessage: message,
     });
     return true;
+  }
+
+  /** The idle group passes nothing, so a partition is free only until a job enters it. */
+  #childPartition({ partition }): string {
+    if (!this.#isPopMode) return `${partition}/children`;
+    if (!this.#hasIdleGroup) return 'Default';
+    for (let n = 0; ; n += 1) {
+      const name = `${partition}/children-${n}`;
+      if (!this.#jobs.some((it) => it.partition === name && it.round !== undefined)) return name;
+    }
   }
 
   #awaits(job, goal, seen: Set<unknown>): boolean {
@@ -387,13 +417,13 @@ class Run {
     }
     while (this.#jobs.some((it) => this.#advance(it)));
     const shown = jobs.map(({ job, waitingFor, parent }) =>
-      [job.id, job.state, job.step, waitingFor, parent].join(),
+      [job.id, job.partition, job.state, job.step, waitingFor, parent].join(),
     );
     const waitOf = (it) =>
       (isOpen(it) && (it.isHeld ? 'dependencies' : it.waits && 'children')) || '';
     expect(shown.toSorted(), when).toEqual(
       this.#jobs
-        .map((it) => [it.id, it.state, it.step, waitOf(it), it.parent?.id].join())
+        .map((it) => [it.id, it.partition, it.state, it.step, waitOf(it), it.parent?.id].join())
         .toSorted(),
     );
     // Jobs that enter a partition in the same background work may do so in any order.

@@ -79,8 +79,27 @@ export type PlainCommand =
   | PopCommand
   | ExtendCommand
   | ReleaseCommand
-  | ConfigureCommand
+  | (ConfigureCommand & Pick<Command, 'ifExists'>)
   | DeleteQueueCommand;
+
+/** The name under which a partition's transaction ids count. */
+export function idScopeOf(partition: string): string {
+  return partition.replace(/^Default\.priority-[1-9]$/, 'Default');
+}
+
+function haveSameId(a: PlainPushItem, b: PlainPushItem): boolean {
+  return (
+    a.txn !== null &&
+    a.txn === b.txn &&
+    a.queue === b.queue &&
+    idScopeOf(a.partition) === idScopeOf(b.partition)
+  );
+}
+
+/** The position of the first item with the id of the one at `position`. */
+export function firstPosition(items: readonly PlainPushItem[], position: number): number {
+  return items.findIndex((it, i) => i === position || haveSameId(it, items[position]!));
+}
 
 /** Packs a plain command for the engine. */
 export function packCommand(command: PlainCommand, hashKey: HashKey): Command {
@@ -132,19 +151,16 @@ function packPush(push: PlainPush, hashKey: HashKey): PushCommand {
   const itemColumns = new Uint32Array(items.length * PUSH_ITEM.WIDTH);
   const txnHashes = new Uint32Array(items.length * ID_WORDS);
   const groups = new Map<string, number[]>();
-  const firsts = new Map<string, number>();
   items.forEach((item, position) => {
     const groupKey = JSON.stringify([item.queue, item.partition]);
     const members = groups.get(groupKey) ?? [];
     groups.set(groupKey, [...members, position]);
-    const itemKey = JSON.stringify([item.queue, item.partition, item.txn]);
-    if (item.txn !== null && !firsts.has(itemKey)) firsts.set(itemKey, position);
     const payload = body.add(item.payload);
     const row = position * PUSH_ITEM.WIDTH;
     itemColumns[row + PUSH_ITEM.PAYLOAD_START] = payload.start;
     itemColumns[row + PUSH_ITEM.PAYLOAD_LENGTH] = payload.length;
     itemColumns[row + PUSH_ITEM.TXN_LENGTH] = MINTED_TXN;
-    itemColumns[row + PUSH_ITEM.FIRST_POSITION] = firsts.get(itemKey) ?? position;
+    itemColumns[row + PUSH_ITEM.FIRST_POSITION] = firstPosition(items, position);
     if (item.txn === null) return;
     const txn = text.add(item.txn);
     itemColumns[row + PUSH_ITEM.TXN_START] = txn.start;

@@ -2,6 +2,7 @@
 
 import { implicitQueueOptions, PUSH_STATUS } from '@queen-ts/protocol';
 import { addToLane } from './lanes.ts';
+import { firstPosition, idScopeOf } from './plain-commands.ts';
 import type { PlainPush, PlainPushItem } from './plain-commands.ts';
 import { addQueue, SECOND_US } from './state.ts';
 import type { ModelLane, ModelMessage, ModelPartition, ModelQueue, ModelQueues } from './state.ts';
@@ -46,9 +47,24 @@ export function modelPush(
   const { producerSub } = push;
   const touched = new Set<ModelLane>();
   for (const members of groups.values()) {
-    pushGroup(queues, members, verdicts, { ...choices, producerSub, touched });
+    const firsts = members.filter(([position]) => firstPosition(push.items, position) === position);
+    if (firsts.length > 0)
+      pushGroup(queues, firsts, verdicts, { ...choices, producerSub, touched });
   }
-  return verdicts;
+  return push.items.map((_, position) => {
+    const verdict = verdicts[firstPosition(push.items, position)]!;
+    const isError = verdict.status === PUSH_STATUS.ERROR || verdict.status === PUSH_STATUS.CONFLICT;
+    return isError || position in verdicts
+      ? verdict
+      : { ...verdict, status: PUSH_STATUS.DUPLICATE };
+  });
+}
+
+/** The partitions that know an item's id, its own first. */
+export function partitionsSharingIds(queues: ModelQueues, item: PlainPushItem): ModelPartition[] {
+  return [...(queues.get(item.queue)?.partitions.values() ?? [])]
+    .filter(({ name }) => idScopeOf(name) === idScopeOf(item.partition))
+    .sort((a, b) => Number(b.name === item.partition) - Number(a.name === item.partition));
 }
 
 type GroupChoices = PushChoices & {
@@ -64,13 +80,12 @@ function pushGroup(
 ): void {
   const { queue: queueName, partition: partitionName } = members[0]![1];
   const partition = queues.get(queueName)?.partitions.get(partitionName);
-  const followers: [number, number][] = [];
   const survivors: [number, PlainPushItem][] = [];
   for (const [position, item] of members) {
-    const leader = members.find(([, { txn }]) => txn !== null && txn === item.txn)?.[0] ?? position;
-    const original = originalOf(queues.get(queueName), partition, item, position, choices);
-    if (leader !== position) followers.push([position, leader]);
-    else if (original === undefined) survivors.push([position, item]);
+    const original = partitionsSharingIds(queues, item)
+      .map((it) => originalOf(queues.get(queueName)!, it, item, position, choices))
+      .find((it) => it !== undefined);
+    if (original === undefined) survivors.push([position, item]);
     else verdicts[position] = duplicateOf(original);
   }
   const nextOffset = partition?.messages.length ?? 0;
@@ -78,11 +93,6 @@ function pushGroup(
     for (const [position] of survivors)
       verdicts[position] = { status: PUSH_STATUS.CONFLICT, offset: nextOffset, id: '' };
   } else if (survivors.length > 0) store(queues, survivors, verdicts, choices);
-  for (const [position, leader] of followers) {
-    const verdict = verdicts[leader]!;
-    const isError = verdict.status === PUSH_STATUS.ERROR || verdict.status === PUSH_STATUS.CONFLICT;
-    verdicts[position] = isError ? verdict : { ...verdict, status: PUSH_STATUS.DUPLICATE };
-  }
 }
 
 /** Whether each item with a condition has its offset, and a repeat only continues what is stored (wire contract §1.5). */
@@ -115,13 +125,13 @@ const REMOVED_SLACK_US = 60 * SECOND_US;
 
 /** The lowest message in the dedup window with the item's id. */
 function originalOf(
-  queue: ModelQueue | undefined,
-  partition: ModelPartition | undefined,
+  queue: ModelQueue,
+  partition: ModelPartition,
   item: PlainPushItem,
   position: number,
   choices: PushChoices,
 ): ModelMessage | undefined {
-  if (queue === undefined || partition === undefined || item.txn === null) return undefined;
+  if (item.txn === null) return undefined;
   const windowUs = queue.options.dedupWindowSeconds * SECOND_US;
   if (windowUs === 0) return undefined;
   const seen = choices.observed[position];
@@ -134,7 +144,7 @@ function originalOf(
     const slackUs = isRemoved(it) ? REMOVED_SLACK_US : 0;
     const isInWindow = choices.nowUs - it.createdUs < windowUs + slackUs;
     const isResponse = seen?.status === PUSH_STATUS.DUPLICATE && seen.offset === it.offset;
-    return isInWindow && isResponse;
+    return isInWindow && isResponse && (isRemoved(it) || seen.id === it.id);
   });
   const original =
     chosen === undefined || (remembered !== undefined && remembered.offset < chosen.offset)

@@ -27,7 +27,7 @@ import { modelTrimLane } from './lanes.ts';
 import { GROUPS, PARTITIONS, QUEUES } from './operations.ts';
 import type { Operation } from './operations.ts';
 import { findPartition, SECOND_US } from './state.ts';
-import type { ModelDeadLetter, ModelQueues } from './state.ts';
+import type { ModelDeadLetter, ModelQueue, ModelQueues } from './state.ts';
 import { isLive, startsWithoutCursor } from './visibility.ts';
 
 /** Which requests are paused for maintenance. */
@@ -126,15 +126,23 @@ function trimLane(
 function seek(world: AdminWorld, operation: Extract<Operation, { readonly op: 'seek' }>): void {
   const { target, budget } = operation;
   const atUs = target === 'end' ? 0 : world.nowUs - target * SECOND_US;
+  const [queue, group] = [QUEUES[operation.queue]!, GROUPS[operation.group]!];
   const command: SeekCommand = {
     kind: 'seek',
-    queue: QUEUES[operation.queue]!,
+    queue,
     partition: operation.partition === null ? undefined : PARTITIONS[operation.partition],
-    group: GROUPS[operation.group]!,
+    group,
+    ...(operation.ifExists && { ifExists: { queue, group, queueId: undefined } }),
     target: target === 'end' ? { kind: 'end' } : { kind: 'instant', atUs },
     from: 0,
     budget,
   };
+  if (operation.ifExists && !hasGroup(world.model.get(queue), group)) {
+    const refusal = world.engine.plan(command);
+    world.note(`${JSON.stringify(command)} → ${JSON.stringify(refusal)}`);
+    deepStrictEqual(refusal.kind === 'refused' && refusal.code, 'precondition_failed');
+    return;
+  }
   let moved: number | undefined = undefined;
   let from: number | undefined = 0;
   while (from !== undefined) {
@@ -143,6 +151,13 @@ function seek(world: AdminWorld, operation: Extract<Operation, { readonly op: 's
     from = outcome.next;
   }
   deepStrictEqual(moved, modelSeek(world.model, command, world.nowUs), 'moved');
+}
+
+function hasGroup(queue: ModelQueue | undefined, group: string): boolean {
+  return (
+    queue?.groups.get(group)?.registration !== undefined ||
+    [...(queue?.partitions.values() ?? [])].some(({ cursors }) => cursors.has(group))
+  );
 }
 
 function deleteGroup(

@@ -348,6 +348,10 @@ export class SequenceRun {
         return;
       }
       case 'configure': {
+        if (command.ifExists && !this.#model.has(command.queue)) {
+          deepStrictEqual(expectKind(outcome, 'refused').code, 'precondition_failed');
+          return;
+        }
         const { queue, queueId, options } = expectKind(outcome, 'configure');
         const expected = modelConfigure(this.#model, command, this.#nowUs);
         const id = formatUuid(queueId);

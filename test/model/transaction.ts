@@ -6,8 +6,9 @@ import type { RollbackReason } from '@queen-ts/protocol';
 import { modelAck } from './ack.ts';
 import { holdersOf } from './leases.ts';
 import { OVERSIZED } from './operations.ts';
+import { firstPosition } from './plain-commands.ts';
 import type { PlainTransaction } from './plain-commands.ts';
-import { modelPush } from './push.ts';
+import { modelPush, partitionsSharingIds } from './push.ts';
 import type { ModelQueues } from './state.ts';
 
 /** Reasons for which the bundle may, and must, roll back. */
@@ -51,12 +52,7 @@ export function transactionObstacles(
   if (push === undefined) return { possible: [...possible], certain: [...certain] };
   const observed = push.items.map(() => ({ status: PUSH_STATUS.QUEUED, offset: 0, id: '' }));
   const choices = { nowUs, observed, refusedFromBytes: OVERSIZED };
-  const firsts = push.items.filter(({ queue, partition, txn }, i) => {
-    const same = push.items.findIndex(
-      (it) => it.queue === queue && it.partition === partition && it.txn === txn,
-    );
-    return txn === null || same === i;
-  });
+  const firsts = push.items.filter((_, i) => firstPosition(push.items, i) === i);
   const verdicts = modelPush(copy, { ...push, items: firsts }, choices);
   if (verdicts.some(({ status }) => status === PUSH_STATUS.ERROR)) {
     possible.add('too_large');
@@ -76,10 +72,11 @@ export function transactionObstacles(
 
 /** True when the engine is free to still know an id of the push. */
 function mayRemember(queues: ModelQueues, push: NonNullable<PlainTransaction['push']>): boolean {
-  return push.items.some(({ queue, partition, txn }) => {
-    const found = queues.get(queue)?.partitions.get(partition);
-    return found?.messages.some(
-      (it) => txn !== null && it.txn === txn && (it.mayBeForgotten || it.offset < found.logStart),
-    );
-  });
+  return push.items.some(
+    (item) =>
+      item.txn !== null &&
+      partitionsSharingIds(queues, item).some(({ messages, logStart }) =>
+        messages.some((it) => it.txn === item.txn && (it.mayBeForgotten || it.offset < logStart)),
+      ),
+  );
 }

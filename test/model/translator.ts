@@ -109,7 +109,10 @@ export class Translator {
         const lanes = this.#queues.get(queue)?.options.kafkaPartitions ?? 0;
         if (options.kafkaPartitions)
           options.kafkaPartitions = Math.max(options.kafkaPartitions, lanes);
-        return { kind: 'configure', queue, mode, options, queueId: this.mint(1) };
+        const condition = operation.ifExists && {
+          ifExists: { queue, group: undefined, queueId: undefined },
+        };
+        return { kind: 'configure', queue, mode, options, queueId: this.mint(1), ...condition };
       }
       case 'delete':
         return { kind: 'deleteQueue', queue: QUEUES[operation.queue]! };

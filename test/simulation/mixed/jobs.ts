@@ -15,7 +15,7 @@ import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT, jobIdIn } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { FOLLOWED_KEY, MixedPipelines, PIPELINES } from './pipelines.ts';
-import { GROUP, isOpenState, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
+import { DEFAULTS, GROUP, isOpenState, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 import { accessOf } from './subjects.ts';
 
@@ -40,6 +40,8 @@ export class MixedJobs {
   readonly #storedUs = new Map<string, number>();
   /** The ids for which a cancellation was sent. */
   readonly #cancelsSent = new Set<string>();
+  /** The jobs that were sent to a default partition, all with one transaction id. */
+  readonly #sharingId = new Set<string>();
   readonly #sweeps = new Set<string>();
   /** By id, the group that must not get a job, also when its record is gone. Undefined stands for all. */
   readonly #cancelled = new Map<string, string | undefined>();
@@ -138,15 +140,18 @@ export class MixedJobs {
     const scene = this.#scene;
     const { dice } = scene;
     const subject = dice.chance(0.3) ? dice.pick(SUBJECTS) : undefined;
+    const isDefault = subject === undefined && dice.chance(0.2);
     const items = Array.from({ length: dice.between(1, 3) }, () => {
-      const { data: payload, ...item } = scene.item(scene.source(), subject ?? scene.entity());
+      const partition = subject ?? (isDefault ? dice.pick(DEFAULTS) : scene.entity());
+      const { data: payload, ...item } = scene.item(scene.source(), partition);
       const asked = {
         dependsOn: recent.filter(() => dice.chance(subject ? 0.03 : 0.1)),
         delayMs: dice.pick([0, 0, 0, 300]),
       };
       // A dependency may be hidden from a subject, or be removed before the submit arrives.
       const mayFail = asked.delayMs > 0 && asked.dependsOn.length > 0;
-      this.#sent.set(item.id, { ...asked, partition: item.partition!, subject });
+      this.#sent.set(item.id, { ...asked, partition, subject });
+      if (isDefault) this.#sharingId.add(item.id);
       const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, '']);
       const [key, transactionId] = ['k', 't'].map((it) =>
         dice.chance(subject ? 0.4 : 0.15) ? it : undefined,
@@ -158,7 +163,7 @@ export class MixedJobs {
         payload,
         group,
         key,
-        transactionId,
+        transactionId: isDefault ? 't' : transactionId,
         ttlSeconds: dice.pick([2, 600]),
         keepSeconds: dice.pick([1, 600]),
       };
@@ -284,6 +289,10 @@ export class MixedJobs {
       [...this.#records.values()].some(hasKey)
     )
       return 'has the key of an open job';
+    const hasSameId = (it: Job): boolean =>
+      isOpenState(it.state) && it.queue === job.queue && this.#sharingId.has(it.id);
+    if (old === undefined && hasSameId(job) && [...this.#records.values()].some(hasSameId))
+      return 'has the transaction id of an open job in a default partition';
     if (job.enteredUs > 0 && !old?.enteredUs) {
       if (delayMs > 0 && nowUs < this.#storedUs.get(job.id)! + delayMs * 1000)
         return 'starts before its delay is over';

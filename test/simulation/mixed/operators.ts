@@ -1,6 +1,6 @@
 // The scripts of a tenant's operator: options and routes, removals, and repairs.
 
-import { encodeUtf8 } from '@queen-ts/base';
+import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import { findEntity, readCopyHolders, readDeadLetters, readSharedHolders } from '@queen-ts/engine';
 import { popCommand, setModeCommand } from '@queen-ts/engine/testing';
 import { CONSUMPTION, SEALING } from '@queen-ts/protocol';
@@ -31,12 +31,56 @@ export function configureCommand(
   return { kind: 'configure', queue, mode: 'merge', options, queueId: scene.mint() };
 }
 
+/** No queue or group has this name. */
+const GONE = 'gone';
+
+const CONDITIONAL_KINDS = new Set(['configure', 'seek', 'setMode', 'setLimits', 'setPause']);
+
+/** Submits a change, sometimes only for the queue that an earlier one saw, or for a name that does not exist. */
+function* submitChange(scene: Scene, command: Command): Script {
+  const { dice, host, seenIds } = scene;
+  if (!CONDITIONAL_KINDS.has(command.kind) || dice.chance(0.6)) {
+    yield* submit(command);
+    return;
+  }
+  const names = command as { queue: string; group?: string | undefined };
+  const queue = dice.chance(0.1) ? GONE : names.queue;
+  const group = names.group && dice.chance(0.2) ? GONE : names.group;
+  const liveId = (): string | undefined => {
+    const live = scene.liveQueue(queue);
+    return live && formatUuid(live.id);
+  };
+  const queueId = seenIds.get(queue) ?? liveId();
+  const isGone = queue === GONE || group === GONE || queueId !== liveId();
+  seenIds.set(queue, liveId());
+  const ifExists = { queue, group, queueId };
+  const outcome = yield* submit({
+    ...command,
+    queue,
+    ...(group && { group }),
+    ifExists,
+  } as Command);
+  const isRefused = outcome?.kind === 'refused' && outcome.code === 'precondition_failed';
+  const isThere = group === undefined && queueId !== undefined && queueId === liveId();
+  const groups = host.ledger.groupsOf(scene.liveQueue(queue)?.queue ?? 0);
+  if (
+    (isGone && outcome !== undefined && outcome.kind !== 'refused') ||
+    (isThere && isRefused) ||
+    scene.liveQueue(GONE) ||
+    groups.some(({ name }) => name === GONE)
+  )
+    host.violate(
+      'a conditional change needs its queue and group, and creates neither',
+      `${command.kind} of ${JSON.stringify(ifExists)} gets ${outcome?.kind}`,
+    );
+}
+
 export function* configure(scene: Scene): Script {
   const { dice } = scene;
   const command = dice.chance(0.5)
     ? configureCommand(scene, scene.source(), presetOptions(dice))
     : configureCommand(scene, scene.queue(), anyOptions(dice));
-  yield* submit(dice.chance(0.1) ? { ...command, mode: 'replace' } : command);
+  yield* submitChange(scene, dice.chance(0.1) ? { ...command, mode: 'replace' } : command);
 }
 
 /** Creates, changes or ends a route. */
@@ -146,8 +190,7 @@ export function* deleteSomething(scene: Scene): Script {
     yield* submit({ kind: 'deleteQueue', queue, ...(dice.chance(0.7) && { isForced: true }) });
   } else {
     const group = dice.pick(Object.values(GROUP));
-    const numberOf = (name: string): number | undefined =>
-      scene.host.ledger.liveQueues.find((it) => it.name === name)?.queue;
+    const numberOf = (name: string): number | undefined => scene.liveQueue(name)?.queue;
     const [source, hidden] = [numberOf(queue), numberOf(`${queue}\u0001${group}`)];
     yield* remove(scene, [queue], {
       kind: 'deleteGroup',
@@ -227,7 +270,8 @@ export function* control(scene: Scene): Script {
     partitionRate: undefined,
     maxInFlight: 3,
   };
-  yield* submit(
+  yield* submitChange(
+    scene,
     dice.pick<Command>([
       { kind: 'setPause', ...at, group: dice.chance(0.3) ? undefined : at.group, pause },
       { kind: 'pausePartition', ...at, partition, pause },
@@ -253,7 +297,8 @@ export function* moveGroup(scene: Scene): Script {
     subscriptionMode: 'all',
   } as const;
   const positions = { kind: 'positions', positions: [position] };
-  yield* submit(
+  yield* submitChange(
+    scene,
     dice.pick<Command>([
       { kind: 'seek', ...at, partition: undefined, target: { kind: 'instant', atUs: fromUs } },
       { kind: 'seek', ...at, partition, target: { kind: 'end' } },

@@ -52,6 +52,8 @@ export class MixedPipelines {
   readonly #followUps = new Map<string, string>();
   /** The children that two parents may wait for. */
   readonly #shared = new Set<string>();
+  /** The children that name no partition. */
+  readonly #unplaced = new Set<string>();
   #childCount = 0;
 
   constructor(scene: Scene, known: Known) {
@@ -161,13 +163,27 @@ export class MixedPipelines {
     this.#steps.set(id, [...found, ...(this.#steps.get(id) ?? []), sent]);
     this.#childCount += items.length;
     const step = { id, leaseId, state: '1', progress: undefined, continues: sent.continues };
+    for (const it of items) if (!it.key && dice.chance(0.3)) this.#unplaced.add(it.id);
     for (let left = 2; left > 0; left -= 1) {
-      const outcome = yield* submit({ ...jobsCommand(items, scene.mint(4)), step });
+      const command = jobsCommand(items, scene.mint(4));
+      const named = command.items.map((it) =>
+        this.#unplaced.has(it.id!)
+          ? { ...it, partition: 'Default', isUnplaced: true as const }
+          : it,
+      );
+      const outcome = yield* submit({ ...command, items: named, step });
+      for (const { position, id: child } of outcome?.kind === 'jobs' ? outcome.found : [])
+        if (!items[position]!.key && child !== items[position]!.id)
+          scene.host.violate(PIPELINES, `a repeated step of ${id} finds another child, ${child}`);
       if (outcome?.kind === 'jobs' && !this.#latest.has(id))
         scene.host.violate(PIPELINES, `job ${id} has not ended the step that was acknowledged`);
       if (outcome !== undefined && dice.chance(0.8)) break;
     }
-    return items;
+    const stored = [...this.#known.records.values()];
+    return items.map((it) => ({
+      ...it,
+      partition: stored.find((job) => job.id === it.id)?.partition ?? it.partition,
+    }));
   }
 
   *#retry({ id }: Job): Script {
@@ -193,6 +209,7 @@ export class MixedPipelines {
     if (old === undefined && job.parent !== 0) {
       const key = `${job.parent} ${job.parentStep}`;
       this.#stored.set(key, [...(this.#stored.get(key) ?? []), job.id]);
+      if (this.#unplaced.has(job.id) && !this.#isPlacedWell(job)) return `is in ${job.partition}`;
     }
     if (old === undefined || job.step === 0) return undefined;
     const children = this.#stored.get(`${job.serial} ${job.step - 1}`) ?? [];
@@ -210,6 +227,16 @@ export class MixedPipelines {
     if (isSuspended(old) && children.length > 0) this.#scene.host.count('jobStepResumed');
     const early = this.awaitedBy(job.id);
     return early && `goes on before its child ${early}`;
+  }
+
+  /** Parents run in an ordered group. Only a queue whose one group is `ops` can be all in pop mode. */
+  #isPlacedWell({ queue, partition, parent }: Job): boolean {
+    const scene = this.#scene;
+    const groups = scene.host.ledger.groupsOf(scene.liveQueue(queue)?.queue ?? 0);
+    return (
+      partition === `${this.#known.records.get(parent)!.partition}/children` ||
+      (partition === 'Default' && groups.map(({ name }) => name).join() === GROUP.ops)
+    );
   }
 
   /** A child for which a job must still wait, by the request that has ended its step. */

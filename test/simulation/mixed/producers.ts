@@ -1,6 +1,7 @@
 // Scripts that store messages: pushes, conditional appends and their repeats, links, delays and timers.
 
-import { encodeUtf8 } from '@queen-ts/base';
+import { encodeUtf8, formatUuid } from '@queen-ts/base';
+import type { Id128 } from '@queen-ts/base';
 import { readLinkSources, withOriginals } from '@queen-ts/engine';
 import type { PushItem } from '@queen-ts/engine/testing';
 import {
@@ -12,7 +13,7 @@ import {
 } from '@queen-ts/protocol';
 import type { Access, Outcome, ScheduleOperation } from '@queen-ts/protocol';
 import type { PartitionFacts } from '../facts/ledger.ts';
-import { GROUP, read, SOURCES, submit } from './scene.ts';
+import { DEFAULTS, GROUP, read, SOURCES, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
 /** Pushes a few messages, now and then with a delay. */
@@ -53,6 +54,35 @@ export function* append(scene: Scene): Script {
     if (status === PUSH_STATUS.CONFLICT) host.count('conditionFailed');
     if (tries > 1 && dice.chance(0.5)) yield* submit(scene.push([scene.item(queue, partition)]));
   }
+}
+
+/** Pushes one id to two default partitions, with or without delays. `timers` has the keys of those that are pending. */
+export function* repeatWithPriority(scene: Scene, timers: ReadonlySet<string>): Script {
+  const { dice, host } = scene;
+  const queue = scene.source();
+  const [before, startUs, { id }] = [scene.liveQueue(queue), host.nowUs(), scene.item(queue, '')];
+  function* send(): Script<string | undefined> {
+    const command = scene.push([{ ...scene.item(queue, dice.pick(DEFAULTS)), id }]);
+    const outcome = yield* submit({
+      ...command,
+      ...(dice.chance(0.4) && { delays: Float64Array.of(900_000) }),
+    });
+    if (outcome?.kind !== 'push') return undefined;
+    const isNew = [PUSH_STATUS.QUEUED, PUSH_STATUS.SCHEDULED].some(
+      (it) => it === outcome.statuses[0],
+    );
+    return isNew ? formatUuid([...outcome.messageIds] as unknown as Id128) : undefined;
+  }
+  const first = yield* send();
+  if (first === undefined || (yield* send()) === undefined) return;
+  const isKept =
+    [...timers].some((key) => key.includes(first)) ||
+    DEFAULTS.map((name) => scene.partition(queue, name)).some((it) =>
+      it?.messages.slice(it.logStart).some((message) => message.id === first),
+    );
+  const windowSeconds = before === scene.liveQueue(queue) ? before?.options.dedupWindowSeconds : 0;
+  if (isKept && (host.nowUs() - startUs) / 1e6 + 60 < (windowSeconds ?? 0))
+    host.violate('the default partitions share their ids', `${queue} takes ${id} twice`);
 }
 
 /** Links one of the newest messages of a partition into a source. */

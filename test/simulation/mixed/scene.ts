@@ -13,6 +13,7 @@ import type {
   Outcome,
   PayloadReader,
   PushCommand,
+  QueuePutEffect,
 } from '@queen-ts/protocol';
 import type { HandoutFacts } from '../facts/handouts.ts';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
@@ -31,6 +32,9 @@ export const QUEUES = [...SOURCES, ...READERS];
 /** Each subject has a narrowed token for the partition of its name. Only `eve` tries to reach beyond it. */
 export const SUBJECTS = ['bob', 'eve'] as const;
 export const ENTITIES = [...SUBJECTS, 'kim'];
+
+/** These partitions share their transaction ids. */
+export const DEFAULTS = ['Default', 'Default.priority-1', 'Default.priority-9'];
 
 /**
  * `work` must get every message, and `some` every match of its filter. The subjects share `web`. Only `ops` is
@@ -126,6 +130,8 @@ export class Scene {
   readonly fences = new Map<string, string>();
   /** The leases of suspects that were said to have expiries left, with their queue's options before the pop. */
   readonly spared = new Map<string, object | undefined>();
+  /** By name, the id that a queue had when an operator last changed it. */
+  readonly seenIds = new Map<string, string | undefined>();
   readonly #ids: UuidMinter;
   #value: number;
 
@@ -153,6 +159,11 @@ export class Scene {
 
   entity(): string {
     return this.dice.pick(ENTITIES);
+  }
+
+  /** The last effect that has created or changed a live queue. */
+  liveQueue(name: string): QueuePutEffect | undefined {
+    return this.host.ledger.liveQueues.find((it) => it.name === name);
   }
 
   /** The live partition of a name. */

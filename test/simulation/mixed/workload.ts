@@ -6,8 +6,8 @@ import { MixedChecks } from './checks.ts';
 import { consume, pushFenced, Watcher, work } from './consumers.ts';
 import * as operator from './operators.ts';
 import { presetOptions } from './options.ts';
-import { append, link, push, setTimer } from './producers.ts';
-import { ENTITIES, GROUP, QUEUES, READERS, Scene, SOURCES, SUBJECTS, submit } from './scene.ts';
+import { append, link, push, repeatWithPriority, setTimer } from './producers.ts';
+import { GROUP, QUEUES, READERS, Scene, SOURCES, SUBJECTS, submit } from './scene.ts';
 import type { Host, Script } from './scene.ts';
 import { Subject } from './subjects.ts';
 
@@ -61,7 +61,12 @@ export class MixedWorkload {
       [favourite, 8],
       ...optional.filter(() => dice.chance(0.6)),
     ];
-    if (hasPool) this.#scripts.push([() => this.checks.pool.act(), 6], [work, 12]);
+    if (hasPool)
+      this.#scripts.push(
+        [() => this.checks.pool.act(), 6],
+        [work, 12],
+        [() => repeatWithPriority(scene, this.checks.timers), 2],
+      );
     if (hasPipelines) this.#scripts.push([() => this.checks.jobs.pipelines.act(), 24]);
   }
 
@@ -123,7 +128,7 @@ export class MixedWorkload {
     yield* submit({ kind: 'setPause', queue, group, pause: undefined });
     yield* submit({ kind: 'setLimits', queue, group, limits: OPEN_LIMITS });
     yield* submit({ kind: 'retryGroup', queue, group });
-    for (const partition of ENTITIES.filter((it) => partitions.includes(it)))
+    for (const partition of new Set(partitions))
       yield* submit({ kind: 'pausePartition', queue, group, partition, pause: undefined });
   }
 
