@@ -10,6 +10,7 @@ const CYCLES = 300;
 
 it.each([
   [20_361, 'a new group ran the next step of a parent that was removed while it waited'],
+  [20_409, "a tenant's deletion removed an open child before its parent"],
   [20_651, "a tenant's deletion freed the name of a new queue's filtered group"],
   [20_689, "a route put a child's only copy behind its parent"],
   [21_245, "a follow-up with a later submit's payload lost its key in a replay"],

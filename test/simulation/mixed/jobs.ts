@@ -242,6 +242,7 @@ export class MixedJobs {
   #changed(serial: number, job: Job | undefined, nowUs: number): void {
     if (job !== undefined && job.tenant !== TENANT) return;
     if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
+    if (job === undefined) this.pipelines.noteRemoved(this.#records.get(serial));
     if (job === undefined) return void this.#records.delete(serial);
     if (!this.#storedUs.has(job.id)) this.#storedUs.set(job.id, nowUs);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);

@@ -192,6 +192,11 @@ export class MixedPipelines {
     if (outcome?.kind === 'retryJob' && outcome.retried) this.#scene.host.count('jobRetried');
   }
 
+  /** A tenant's deletion removes open records, also of jobs that were submitted while it ran. */
+  noteRemoved(job: Job | undefined): void {
+    if (job && this.#scene.removals.get(job.queue)) this.#ended.add(job.id);
+  }
+
   /** Sees each change of a record. The children of a step are stored just before their parent changes. */
   problemOfChange(old: Job | undefined, job: Job): string | undefined {
     if (!isOpenState(job.state)) this.#ended.add(job.id);
