@@ -28,9 +28,9 @@ const FILLING = 'x'.repeat(230);
 /** The children of one pipeline. */
 const CHILDREN = 100;
 
-/** Each entity has a partition. In the pool they belong to keys, of which each may use a few handlers at once. */
+/** Each entity has a partition. In a pool they belong to keys. With limits, the worker does not prefetch. */
 const ENTITIES = 100_000;
-const POOL = { keys: 1000, concurrencyPerKey: 10 };
+const POOL = { keys: 1000, limits: { perKey: { concurrency: 10 } } };
 
 /** Both brokers keep a result for this long, so that neither fills its memory. */
 const KEEP_SECONDS = 30;
@@ -54,6 +54,7 @@ export const benchmark = defineBenchmark({
       'batched',
       'entities',
       'pool',
+      'limits',
       'bullmq',
       'pipeline',
       'latency',
@@ -100,8 +101,9 @@ export const benchmark = defineBenchmark({
       plain: (stage) => rate(stage, startPlain, 'messages (1/s)'),
       queen: (stage) => rate(stage, startQueen),
       batched: (stage) => rate(stage, (it, n) => startQueen(it, n, callers)),
-      entities: (stage) => rate(stage, (it, n) => startEntities(it, n, false)),
-      pool: (stage) => rate(stage, (it, n) => startEntities(it, n, true)),
+      entities: (stage) => rate(stage, (it, n) => startEntities(it, n)),
+      pool: (stage) => rate(stage, (it, n) => startEntities(it, n, {})),
+      limits: (stage) => rate(stage, (it, n) => startEntities(it, n, POOL.limits)),
       pipeline: async (stage) =>
         stage.isOwnBuild ? rate(stage, startPipeline, RATE, CHILDREN) : undefined,
       parents: async (stage) =>
@@ -122,6 +124,7 @@ export const benchmark = defineBenchmark({
     run.ratio(RATE, ['queen', 'bullmq'], atLeast(3));
     run.ratio(RATE, ['entities', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['pool', 'bullmq'], atLeast(2.5));
+    run.ratio(RATE, ['limits', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['batched', 'bullmq']);
     run.ratio(RATE, ['pipeline', 'queen'], atLeast(0.8));
     run.ratio(CORE, ['queen', 'plain'], atMost(1.5));
@@ -224,15 +227,15 @@ async function startQueen(stage: Stage, concurrency: number, batch?: number): Pr
 }
 
 /** The group is ordered, and the jobs go to the entities in turn. */
-async function startEntities(stage: Stage, concurrency: number, isPooled: boolean): Promise<Call> {
+async function startEntities(stage: Stage, concurrency: number, limits?: object): Promise<Call> {
   const { queen } = await connect(stage, await stage.node());
   const queue = (): Sdk.QueueBuilder<Data> => queen.queue<Data>('entities').group('workers');
   await queue().create();
-  if (isPooled)
+  if (limits !== undefined)
     await queen.admin.setPool('customers', {
       key: '{key}/*',
       groups: [{ queue: 'entities', group: 'workers' }],
-      perKey: { concurrency: POOL.concurrencyPerKey },
+      ...limits,
     });
   void queue()
     .concurrency(concurrency)

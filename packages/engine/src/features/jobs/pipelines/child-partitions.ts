@@ -57,7 +57,7 @@ export function placeChildren(
 }
 
 /**
- * The name begins with the parent's, so it has the same pool key and grants, and is longer than that of any ancestor, so
+ * The name begins with the parent's, so a prefix that covers one covers both. It is longer than that of any ancestor, so
  * no child is behind one. Undefined for a queue that is read only in pop mode, where no message waits for another.
  */
 function ownPartition(
