@@ -15,7 +15,7 @@ export const GROUP_MOVES_SEED = 407;
 export const JOB_SEEDS = [1, 29, 132];
 
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
-export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 118, 170, 942];
+export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 118, 170, 942, 20_310];
 
 /** Whether the workers of a run ack later messages before earlier ones. */
 export function acksInParallel(seed: number): boolean {

@@ -88,7 +88,7 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
   removeTenant(context: PlanContext, tenant: string, which: 'queueCreators' | 'all'): boolean {
     return this.#features
       .filter(({ createsQueues }) => which === 'all' || createsQueues)
-      .every(({ data }) => data?.removeTenant?.(context, tenant) ?? true);
+      .every(({ data }) => context.hasRoom() && (data?.removeTenant?.(context, tenant) ?? true));
   }
 
   countMessages(state: State, queue: QueueState): number {

@@ -110,7 +110,7 @@ export function removeTenantJobs(context: PlanContext, tenant: string): boolean 
   const { stepRowsMax } = context.limits;
   const prefix = tableKey(tenant, '');
   for (let left = stepRowsMax; jobs.lists.tenants.has(tenant); left -= 1) {
-    if (left <= 0) return false;
+    if (left <= 0 || !context.hasRoom()) return false;
     const { list } = jobs.lists.tenants.get(tenant)!.queues.values().next().value!;
     const serial = jobs.lists.byState.find((it) => it.first([list]))?.first([list])![1];
     const page = serial ? undefined : jobs.archive.page(jobs.archive.byNumber.first([list])![1]!)!;
@@ -119,7 +119,7 @@ export function removeTenantJobs(context: PlanContext, tenant: string): boolean 
     left -= (page?.count ?? 0) / FILTERS_PER_ROW;
   }
   let after: Uint8Array | undefined;
-  for (let left = stepRowsMax; left > 0;) {
+  for (let left = stepRowsMax; left > 0 && context.hasRoom();) {
     const [row] = jobs.side.rows({ prefix, after });
     if (row === undefined) return true;
     const queue = splitSideKey(row.key)[1] === SIDE.TOMBSTONE ? placeIn(row.key).queue : 0;

@@ -1,4 +1,4 @@
-// How many pages of the archive a request reads without a pause.
+// How many pages of the archive a request reads without a pause, and how much one step writes.
 
 import { expect, test } from 'vitest';
 import { completed } from '../../../state/view.ts';
@@ -86,4 +86,23 @@ test('a read pauses after a few pages', () => {
     readJobPage(driver.engine.view(0), filter),
   ])
     expect.soft(mostInSlice(read)).toBeLessThan(20);
+});
+
+test('each step of a deletion of a tenant fits its entry', () => {
+  const jobPages = { jobsMax: 8, waitUs: 0 };
+  const driver = new EngineDriver({ jobPages, commandBytesMax: 3000 });
+  for (let i = 0; i < 200; i += 1) {
+    const item = { id: `j${i}`, queue: 'q', partition: 'p', payload: '1', transactionId: `t${i}` };
+    driver.plan({ ...jobsCommand([item], driver.mintId(1)), access: { tenant: 't' } });
+  }
+  let previous;
+  do previous = driver.plan({ kind: 'deleteTenant', tenant: 't', previous });
+  while (previous.next !== undefined);
+  const { rows, side, archive } = driver.engine.state.feature(Jobs);
+  expect([previous.queuesDeleted, rows.count, side.count, archive.isEmpty]).toEqual([
+    1,
+    0,
+    0,
+    true,
+  ]);
 });
