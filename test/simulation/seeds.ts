@@ -15,7 +15,7 @@ export const GROUP_MOVES_SEED = 407;
 export const JOB_SEEDS = [1, 29, 132];
 
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
-export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 118, 170, 942, 20_310];
+export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 98, 118, 170, 942, 20_310];
 
 /** Whether the workers of a run ack later messages before earlier ones. */
 export function acksInParallel(seed: number): boolean {
@@ -26,7 +26,7 @@ export function acksInParallel(seed: number): boolean {
 export const CONVERSION_SEED = 167;
 
 /** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
-export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53, 98];
+export const SITE_SEEDS = [6, 30, 37, 2, 20_332, 53, 98, 14];
 
 /** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. In seed 26, the quiet user needs the reserve. */
 export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 26, 30, 31, 37, 43, 45, 51];

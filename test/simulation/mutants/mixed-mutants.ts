@@ -98,8 +98,7 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
   {
     name: 'parent-not-held',
     what: 'a step ends its lease, but the next claim takes the waiting parent',
-    install: () =>
-      replaceMethod(JobTracker.prototype, 'unsuspendedEnd', () => (_at, _from, end) => end),
+    install: () => replaceMethod(Skips.prototype, 'nextHeld', () => () => Infinity),
   },
   {
     name: 'parent-ignores-failure',
