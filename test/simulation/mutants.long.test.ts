@@ -72,7 +72,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'same-identity-again': [20276, 'something spins'],
   'segment-not-synced': [20291, 'only faults damage segments'],
   'short-leases': [20291, 'I4 one live lease per partition and group'],
-  'skip-chain-check': [40, 'nodes stop for a reason'],
+  'skip-chain-check': [20263, 'nodes stop for a reason'],
   'skip-pre-vote': [20291, 'terms need consent (pre-vote)'],
   'skip-read-barrier': [20275, 'I7 no answer from old state'],
   'snapshot-omits-last-entry': [221, 'I1 nothing acknowledged is lost'],
