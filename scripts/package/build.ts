@@ -34,9 +34,10 @@ cpSync(join(CONSOLE, 'index.html'), join(DIST, 'console.html'));
 
 const chunks = await buildModules();
 await buildCommonJs();
-// These chunks of the command line are nearly all library code, and minifying halves them.
+// These chunks are nearly all library code, and minifying halves them.
 for (const { fileName, code, moduleIds } of chunks) {
-  if (!moduleIds.some((id) => MINIFIED_LIBRARIES.test(id))) continue;
+  const isLibrary = moduleIds.every((id) => id.includes('node_modules'));
+  if (!isLibrary && !moduleIds.some((id) => MINIFIED_LIBRARIES.test(id))) continue;
   const options = { module: true, codegen: { asciiOnly: true } };
   writeFileSync(join(DIST, fileName), minifySync(fileName, code, options).code);
 }
