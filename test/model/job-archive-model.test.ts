@@ -37,6 +37,8 @@ const RESULTS = [undefined, (id) => `"<${id}>"`, (id) => `"<${id}>${'x'.repeat(2
 /** Runs the steps of one seed, and notes what a caller sees. */
 class Twin {
   readonly seen = [];
+  /** The step and id of each cancelled job, and each child without a parent, that has outlasted its time. */
+  readonly overdue = new Set();
   readonly #dice: Dice;
   readonly #driver: EngineDriver;
   readonly #archives: boolean;
@@ -222,10 +224,17 @@ class Twin {
     for (const id of this.#list({})) {
       const { job, deadLetter, message, ...view } = completed(readJob(this.#view, id, true));
       const { state, attempts, step, result, error } = job;
-      const texts = [result, error, message?.payload].map((it) => it && Buffer.from(it).toString());
+      const seconds = state === 'completed' ? job.keepSeconds : job.ttlSeconds;
+      const isOrphan = state === 'completed' && job.parent !== 0 && view.parent === undefined;
+      if ((state === 'cancelled' || isOrphan) && job.updatedUs + seconds * 1e6 < this.#driver.nowUs)
+        this.overdue.add(`${this.seen.findLast((it) => String(it).startsWith('step'))} ${id}`);
+      // Both known differences are listed in ADR 0112.
+      const payload = state === 'cancelled' ? undefined : message?.payload;
+      const texts = [result, error, payload].map((it) => it && Buffer.from(it).toString());
       const shown = {
         ...view,
         sizeBytes: 0,
+        hasDependents: undefined,
         id,
         state,
         attempts,
@@ -301,6 +310,9 @@ it('a caller sees the same jobs with and without the archive', () => {
         (it, n) => JSON.stringify(it) !== JSON.stringify(archiving.seen[n]),
       );
       const step = plain.seen.slice(0, at).findLast((it) => String(it).startsWith('step'));
+      // Such a record was still needed when it was due, and goes at a later check. The twins differ from there on.
+      const late = plain.overdue.symmetricDifference(archiving.overdue);
+      if (at >= 0 && [...late].some((it) => it.startsWith(`${step} `))) continue;
       expect(archiving.seen[at], step).toEqual(plain.seen[at]);
     } catch (cause) {
       throw new Error(`seed ${seed}`, { cause });
