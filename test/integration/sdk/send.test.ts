@@ -102,6 +102,16 @@ describe('send()', () => {
     await expect(fired).rejects.toMatchObject({ code: 'method_not_allowed', message });
   });
 
+  test('so does a call with a field that the broker does not know', async () => {
+    const { broker } = await scene();
+    // Release 0.6.0 has the route of a wait for a result, but no subscriptions.
+    const fetch = (url, init) =>
+      broker.fetch(url, { ...init, body: init.body.replace('"subscription"', '"newer"') });
+    await using queen = new Queen({ url: 'http://old.invalid', fetch, handleSignals: false });
+    const job = await queen.queue('q').submit(1);
+    await expect(job.result()).rejects.toThrow(/unknown field "newer".*upgrade the broker/);
+  });
+
   test('refuses what it cannot honour, and stores nothing', async () => {
     const { queen } = await scene();
     const counted = () => queen.queue('q', { schema: COUNTED });

@@ -65,7 +65,9 @@ const CODE_BY_STATUS: Readonly<Record<number, string>> = {
 
 /** Codes with which a broker refuses the route of a newer feature. */
 const UNKNOWN_ROUTE = new Set(['no_such_route', 'method_not_allowed']);
-const UPGRADE_ADVICE = '. If the URL is right, upgrade the broker: it is older than this client';
+
+/** How it refuses a newer field or parameter of a route that it has. */
+const UNKNOWN_NAME = /^refused in strict mode: unknown (?:field|query parameter) /;
 
 const TEXT_SHOWN_MAX = 300;
 
@@ -83,7 +85,10 @@ export function responseError({ status, text, retryAfter }: TransportResponse): 
   // This code has both outcomes, and only its text tells them apart.
   const isUnsent =
     code === 'ephemeral_forward_failed' && message?.endsWith('nothing was changed') === true;
-  const advice = UNKNOWN_ROUTE.has(code) ? UPGRADE_ADVICE : '';
+  const unknown = UNKNOWN_ROUTE.has(code) ? 'URL' : UNKNOWN_NAME.test(message ?? '') && 'name';
+  const advice = unknown
+    ? `. If the ${unknown} is right, upgrade the broker: it is older than this client`
+    : '';
   return new QueenError(code, (message ?? `HTTP ${status}${source}${shown}`) + advice, {
     status,
     body,
