@@ -228,13 +228,10 @@ class Twin {
       const isOrphan = state === 'completed' && job.parent !== 0 && view.parent === undefined;
       if ((state === 'cancelled' || isOrphan) && job.updatedUs + seconds * 1e6 < this.#driver.nowUs)
         this.overdue.add(`${this.seen.findLast((it) => String(it).startsWith('step'))} ${id}`);
-      // Both known differences are listed in ADR 0112.
-      const payload = state === 'cancelled' ? undefined : message?.payload;
-      const texts = [result, error, payload].map((it) => it && Buffer.from(it).toString());
+      const texts = [result, error, message?.payload].map((it) => it && Buffer.from(it).toString());
       const shown = {
         ...view,
         sizeBytes: 0,
-        hasDependents: undefined,
         id,
         state,
         attempts,

@@ -2301,7 +2301,7 @@ export type JobFields = {
   readonly parentStep?: number | undefined;
   /** It has failed only because such a job did not complete. */
   readonly failedWith?: 'dependency' | 'child' | undefined;
-  /** It has failed, and a dependent job or a parent has waited for it. */
+  /** It has failed, and a dependent job or a parent has failed with it. */
   readonly hasDependents?: boolean | undefined;
   /** Its worker acked it, and then sent no result in time. */
   readonly resultLost?: boolean | undefined;

@@ -118,7 +118,7 @@ export const JobDetail = z
     hasDependents: z
       .boolean()
       .optional()
-      .describe('It has failed, and a dependent job or a parent has waited for it.'),
+      .describe('It has failed, and a dependent job or a parent has failed with it.'),
     resultLost: z
       .boolean()
       .optional()

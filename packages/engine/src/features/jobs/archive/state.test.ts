@@ -1,5 +1,6 @@
 // How many pages of the archive a request reads without a pause, and how much one step writes.
 
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { completed } from '../../../state/view.ts';
 import type { Read } from '../../../state/view.ts';
@@ -33,11 +34,7 @@ function start(pageCount: number, jobsMax: number) {
       'g',
     );
   }
-  for (let i = 0; i < 2; i += 1) {
-    driver.wait(5);
-    while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
-      driver.cycle(() => driver.engine.planDue());
-  }
+  rest(driver);
   expect(archive.pages.count).toBe(pageCount);
   const thousands = Array.from({ length: Math.ceil(ids.length / 1000) }, (_, i) => ({
     id: `after-${i}`,
@@ -45,6 +42,45 @@ function start(pageCount: number, jobsMax: number) {
   }));
   return { driver, archive, submit, ids, thousands };
 }
+
+/** Long enough for all finished jobs to move. */
+function rest(driver: EngineDriver): void {
+  for (let i = 0; i < 3; i += 1) {
+    driver.wait(5);
+    while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
+      driver.cycle(() => driver.engine.planDue());
+  }
+}
+
+test('a cancelled job that comes back from the archive shows its payload', () => {
+  const { driver, archive, submit } = start(1, 1);
+  submit([{ id: 'parent' }]);
+  const step = { id: 'parent', leaseId: driver.pop({ queue: 'q', group: 'g' }).lease };
+  driver.plan({ ...jobsCommand([{ id: 'it', ttlSeconds: 60 }], driver.mintId()), step });
+  driver.plan({ kind: 'changeJob', id: 'it', action: 'cancel' });
+  rest(driver);
+  const isArchived = () => archive.withId(DEFAULT_TENANT, 'it') !== undefined;
+  expect(isArchived()).toBe(true);
+  // Its failed parent still needs it when it expires.
+  driver.wait(60);
+  rest(driver);
+  expect(isArchived()).toBe(false);
+  expect(completed(readJob(driver.replica.view(0), 'it', true)).message).toBeDefined();
+});
+
+test('only jobs that a retry would open count as dependents', () => {
+  const { driver, submit } = start(1, 1);
+  const hasDependents = () => completed(readJob(driver.replica.view(0), 'it')).hasDependents;
+  submit([{ id: 'it' }, { id: 'after', partition: 'other', dependsOn: ['it'] }]);
+  const [message] = driver.pop({ queue: 'q', group: 'g' }).messages;
+  driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], 'g');
+  expect(hasDependents()).toBe(true);
+  rest(driver);
+  expect(hasDependents()).toBe(true);
+  // It loses its message.
+  driver.plan({ kind: 'purgeQueue', queue: 'q' });
+  expect(hasDependents()).toBeUndefined();
+});
 
 test('a submit reads each page of its dependencies once', () => {
   const { driver, archive, submit, ids } = start(50, 2);

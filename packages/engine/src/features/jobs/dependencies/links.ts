@@ -28,6 +28,9 @@ const NO_VALUE = new Uint8Array(0);
 /** The further children that one item of background work covers. */
 const SIBLINGS_MAX = 15;
 
+/** A failed job with this many links counts as having dependents, whatever has become of them. */
+const DEPENDENTS_SEARCHED_MAX = 32;
+
 /** A link changes only from the first kind to the second while its job is failed. */
 export const LINK_KINDS = [SIDE.WAITER, SIDE.READER];
 
@@ -141,6 +144,18 @@ export function firstDependentLink(jobs: Jobs, job: Job): Uint8Array | undefined
   return (
     edge ?? (isKeptForParent(jobs, job) ? sideKey(tenant, SIDE.READER, serial, parent) : undefined)
   );
+}
+
+/** Whether a job has failed with this one, or is about to. A retry with dependents opens such jobs again. */
+export function hasFailedDependents(jobs: Jobs, { tenant, serial }: Job): boolean {
+  let left = DEPENDENTS_SEARCHED_MAX;
+  for (const kind of LINK_KINDS)
+    for (const key of firstKeys(jobs.side, sideKey(tenant, kind, serial), left)) {
+      const other = jobs.get(lastNumber(key));
+      const willFail = other && isOpenState(other.state) && !hasFlag(other, JOB_FLAG.TOLERANT);
+      if (willFail || (other && hasFailedWithOther(other)) || --left === 0) return true;
+    }
+  return false;
 }
 
 /** Whether the dependent of a link is open, or can be retried. One that failed with a job does not keep that job. */

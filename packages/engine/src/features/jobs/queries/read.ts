@@ -14,7 +14,7 @@ import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
-import { awaitedBy, dependenciesOf, firstDependentLink } from '../dependencies/links.ts';
+import { awaitedBy, dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
 import { heldMessage } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
@@ -60,7 +60,7 @@ export interface JobView {
   /** The children of its latest step: their `total`, and how many records are in each state. */
   readonly children: Readonly<Record<string, number>> | undefined;
   readonly failedWith: 'dependency' | 'child' | undefined;
-  /** Whether it has failed, and other jobs have waited for it. */
+  /** Whether it has failed, and other jobs have failed with it. */
   readonly hasDependents: true | undefined;
   readonly sizeBytes: number;
 }
@@ -86,17 +86,18 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
   const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * listed;
   view.keep(sizeBytes - JOB_BYTES);
   if (loggedBytes(job) > 0) view.charge(BLOCK_READ_UNITS);
-  const link = job.state === 'failed' ? firstDependentLink(jobs, job) : undefined;
+  const hasDependents =
+    job.state === 'failed' && withPageReads(view, () => hasFailedDependents(jobs, job));
   return {
     job: withLoadedData(view.state, job),
     dependsOn,
     waitingFor: waitOf(job),
     resultLost: isResultLost(job) || undefined,
     leaseExpired: hasExpiredLease(view, job) || undefined,
-    parent: job.parent === 0 ? undefined : jobs.get(job.parent)?.id,
+    parent: withPageReads(view, () => jobs.get(job.parent)?.id),
     children,
     failedWith: hasFailedWithOther(job) ? (job.step > 0 ? 'child' : 'dependency') : undefined,
-    hasDependents: link && true,
+    hasDependents: hasDependents || undefined,
     sizeBytes,
   };
 }

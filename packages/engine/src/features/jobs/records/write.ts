@@ -20,7 +20,6 @@ import {
   hasFailedWithOther,
   hasFlag,
   hasMessageRow,
-  isCancelledJob,
   isNamed,
   isOpenState,
   isPending,
@@ -145,13 +144,11 @@ function unarchived(context: PlanContext, archived: FoundInArchive, old: Job, wa
       );
   if (alias && side.get(sideKey(tenant, SIDE.ALIAS, ...alias)) === undefined)
     keepLink(context, sideKey(tenant, SIDE.ALIAS, ...alias), old);
-  // Tombstones go on standing for the places of a cancelled job.
-  const places = isCancelledJob(old) && wanted.places === old.places ? [] : wanted.places;
-  for (const { queue, partition, offset } of places) {
+  for (const { queue, partition, offset } of wanted.places) {
     const key = sideKey(tenant, SIDE.FORMER, serial, queue, partition, offset);
     if (side.get(key) !== undefined) setSide(context, key);
   }
-  return { ...withLoadedData(state, wanted), places, flags: wanted.flags | JOB_FLAG.NAMED };
+  return { ...withLoadedData(state, wanted), flags: wanted.flags | JOB_FLAG.NAMED };
 }
 
 /** The serial of a job that a list is about to name, or 0. From now on `Jobs.get` finds the job wherever it is. */
