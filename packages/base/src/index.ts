@@ -7,6 +7,7 @@ export {
   ByteReader,
   ByteWriter,
   cloneBytes,
+  concatBytes,
   CodecError,
   copyBytes,
   provideAllocator,

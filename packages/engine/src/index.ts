@@ -7,6 +7,8 @@ export { Engine } from './engine.ts';
 export type { EphemeralDeclarations } from './features/ephemeral/state.ts';
 export { findEntity } from './features/erasure/search.ts';
 export type { EntityPart } from './features/erasure/search.ts';
+export { readHistories } from './features/jobs/queries/history.ts';
+export type { HistoryPage } from './features/jobs/queries/history.ts';
 export { countJobsIn, readJobPage } from './features/jobs/queries/list.ts';
 export {
   readJob,
@@ -20,7 +22,7 @@ export type { AwaitedJob } from './features/jobs/queries/results.ts';
 export { readWatchedJob } from './features/jobs/queries/watched.ts';
 export type { WatchedJob } from './features/jobs/queries/watched.ts';
 export { mustSealCommand, peerCipher } from './features/jobs/records/secret-commands.ts';
-export { openJobError, openSecretBytes } from './features/jobs/records/secrets.ts';
+export { openEntry, openJobError, openSecretBytes } from './features/jobs/records/secrets.ts';
 export { Jobs } from './features/jobs/records/state.ts';
 export type { TopicLanes } from './features/kafka-groups/partitions.ts';
 export {

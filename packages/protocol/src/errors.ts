@@ -65,10 +65,13 @@ export const ERRORS = {
   feed_reset: { status: 409, retryable: false, outcome: 'notApplied' },
   precondition_failed: { status: 409, retryable: false, outcome: 'notApplied' },
   job_not_held: { status: 409, retryable: false, outcome: 'notApplied' },
+  job_ended: { status: 409, retryable: false, outcome: 'notApplied' },
+  job_not_retryable: { status: 409, retryable: false, outcome: 'notApplied' },
   has_readers: { status: 409, retryable: false, outcome: 'notApplied' },
   has_copies: { status: 409, retryable: false, outcome: 'notApplied' },
   key_ambiguous: { status: 409, retryable: false, outcome: 'notApplied' },
   body_too_large: { status: 413, retryable: false, outcome: 'notApplied' },
+  history_full: { status: 413, retryable: false, outcome: 'notApplied' },
   name_too_long: { status: 413, retryable: false, outcome: 'notApplied' },
   /** A KV key or value, or the payload of a timer or schedule. */
   payload_too_large: { status: 413, retryable: false, outcome: 'notApplied' },

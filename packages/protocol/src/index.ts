@@ -248,14 +248,12 @@ export {
   mintedJobId,
   resultSize,
 } from './features/jobs/convention.ts';
-export type { JobReport, JobState } from './features/jobs/convention.ts';
-export type {
-  JobHolder,
-  JobItem,
-  JobsCommand,
-  JobsOutcome,
-  JobStep,
-} from './features/jobs/feature.ts';
+export type { JobHolder, JobReport, JobState } from './features/jobs/convention.ts';
+export type { JobItem, JobsCommand, JobsOutcome, JobStep } from './features/jobs/feature.ts';
+export { bytesOfWrite } from './features/jobs/history.ts';
+export type { HistoryWrite, HistoryWritten, SentEntry } from './features/jobs/history.ts';
+export { parseEvent, parseWrites } from './features/jobs/history-request.ts';
+export type { SentWrite } from './features/jobs/history-request.ts';
 export { parseJobValue, type JobValue } from './features/jobs/kv-value.ts';
 export { isMarked, stepAt } from './features/jobs/marks.ts';
 export { parseReport } from './features/jobs/report.ts';

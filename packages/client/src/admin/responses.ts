@@ -243,6 +243,9 @@ export interface Routes {
   'POST /api/v1/jobs/:jobId/progress': { body: JobProgressBody; response: ChangedJob };
   'POST /api/v1/jobs/:jobId/complete': { body: JobCompletionBody; response: ChangedJob };
   'POST /api/v1/jobs/:jobId/children': { body: JobStepBody; response: SubmittedChildren };
+  'POST /api/v1/jobs/steps': { body: JobWritesBody; response: JobWrites };
+  'GET /api/v1/jobs/:jobId/history': { query: 'from'; response: JobHistory };
+  'POST /api/v1/jobs/:jobId/events': { body: JobEventBody; response: ChangedJob };
   'POST /api/v1/timers': { body: TimersBody; response: TimersAnswer };
   'GET /api/v1/timers': { query: 'after' | 'limit'; response: TimerQueuePage };
   'GET /api/v1/timers/:queue': {
@@ -1566,6 +1569,15 @@ export interface QueueOptions {
   idRetentionSeconds?: number;
   /** Keeps only the records of this many jobs, those that have ended last. 0: no limit. Only when set. */
   keepFinishedJobs?: number;
+  /** The `keepSeconds` and `ttlSeconds` of new jobs whose submit has neither. Only when set. */
+  jobKeepSeconds?: number;
+  /** Cancels each new job that is still open this long after it became due. Only when set. */
+  jobDeadlineSeconds?: number;
+  /**
+   * Its workers replay steps, so a cancellation reaches the code of a running job before its first stored
+   * step too. Only when set.
+   */
+  durableSteps?: boolean;
 }
 
 /** The averages of one queue. */
@@ -2274,7 +2286,19 @@ export type JobFields = {
   /** The end of its delay. */
   readonly dueAt?: string | undefined;
   readonly dependsOn?: readonly string[] | undefined;
-  readonly waitingFor?: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
+  readonly waitingFor?: 'delay' | 'dependencies' | 'children' | 'step' | 'result' | undefined;
+  /** When it is cancelled if it is still open. */
+  readonly deadlineAt?: string | undefined;
+  /** When its wait for a step ends at the latest. */
+  readonly wakeAt?: string | undefined;
+  /** The number of entries in its history. */
+  readonly historyLength?: number | undefined;
+  /** It is open, and its code is told that it is cancelled. */
+  readonly cancelRequested?: boolean | undefined;
+  /** Its deadline has cancelled it. */
+  readonly deadlinePassed?: boolean | undefined;
+  /** It has failed with a step and has run later ones, so it cannot be retried. */
+  readonly compensated?: boolean | undefined;
   /** It is `running`, but its lease has expired, so the next pop may deliver it again. */
   readonly leaseExpired?: boolean | undefined;
   /** How many steps it has ended by waiting for children. */
@@ -3004,6 +3028,28 @@ type ChangedJob = {
 
 type SubmittedChildren = { children: SubmittedJob[] };
 
+type JobWrites = {
+  jobs: (
+    | {
+        /** About 4 MiB of them. */
+        entries?: HistoryEntry[];
+        /** Of the whole history. */
+        length: number;
+        clockMs: number;
+        status: 'stored' | 'suspended' | 'behind' | 'read';
+      }
+    | { error: string; code: string }
+  )[];
+};
+
+type JobHistory = {
+  /** About 4 MiB of them. */
+  entries: HistoryEntry[];
+  /** Of the whole history. */
+  length: number;
+  clockMs: number;
+};
+
 type TimersAnswer = { results: TimerResult[] };
 
 type TimerListAnswer = TimerPage | { count: number };
@@ -3543,6 +3589,55 @@ type EntityPart = {
 
 type SubmittedJob = { id: string; created: boolean };
 
+type HistoryEntry = {
+  kind:
+    | 'run'
+    | 'sleep'
+    | 'wait'
+    | 'call'
+    | 'failure'
+    | 'event'
+    | 'child'
+    | 'timer'
+    | 'cancel'
+    | 'retry';
+  /** Of the step. */
+  name?: string;
+  /** The name of an event, or of those that a `wait` takes. */
+  event?: string;
+  result?: unknown;
+  error?: unknown;
+  durationMs?: number;
+  /** Until a sleep, a wait or a failed attempt ends. */
+  delayMs?: number;
+  /** Of a `failure`: the steps that a retry repeats. */
+  steps?: string[];
+  /** Of a `failure`: it forbids a retry. */
+  final?: boolean;
+  /** The id of a child. */
+  job?: string;
+  /** How a `child` has ended. */
+  state?:
+    | 'waiting'
+    | 'running'
+    | 'completed'
+    | 'failed'
+    | 'cancelled'
+    | 'purged'
+    | 'expired'
+    | 'erased'
+    | 'removed';
+  /** Of an `event`. */
+  data?: unknown;
+  /** Of a `cancel`: `job_cancelled` or `job_deadline`. */
+  code?: string;
+  at: string;
+  /** The same time on the broker's clock, which never goes back. */
+  clockMs: number;
+  /** `clockMs` plus `delayMs`. */
+  dueMs?: number;
+};
+
 type StreamCycleFailed = { success: false; error: string; reason: string };
 
 type KvResult = {
@@ -3784,6 +3879,15 @@ type ConfigureBody = {
   readonly idRetentionSeconds?: number | null | undefined;
   /** Keeps only the records of this many jobs, those that have ended last. 0: no limit. Default off. */
   readonly keepFinishedJobs?: number | null | undefined;
+  /** The `keepSeconds` and `ttlSeconds` of new jobs whose submit has neither. Default off. */
+  readonly jobKeepSeconds?: number | null | undefined;
+  /** Cancels each new job that is still open this long after it became due. Default off. */
+  readonly jobDeadlineSeconds?: number | null | undefined;
+  /**
+   * Its workers replay steps, so a cancellation reaches the code of a running job before its first stored
+   * step too. Default off.
+   */
+  readonly durableSteps?: boolean | null | undefined;
   /** The queues to read: a name, or a list of names and `{queue, where}`. Null ends the reading. */
   readonly from?: unknown;
   /** A filter: text, or a list of conditions. */
@@ -4226,6 +4330,50 @@ type JobStepBody = {
   readonly state?: unknown;
   /** With `continue`, the next step gets the errors of failed children. Default: `fail`. */
   readonly onFailure?: 'fail' | 'continue' | null | undefined;
+};
+
+type JobWritesBody = {
+  readonly jobs: readonly {
+    /** The lease or receipt under which the caller holds the job. */
+    readonly leaseId?: string | null | undefined;
+    readonly receipt?: string | null | undefined;
+    readonly id: string;
+    /** How many entries of the history the caller knows. */
+    readonly from?: number | null | undefined;
+    readonly entries?:
+      | readonly {
+          readonly kind: 'run' | 'sleep' | 'wait' | 'call' | 'failure';
+          /** Of the step. */
+          readonly name?: string | undefined;
+          /** The name of an event, or of those that a `wait` takes. */
+          readonly event?: string | undefined;
+          readonly result?: unknown;
+          readonly error?: unknown;
+          readonly durationMs?: number | undefined;
+          /** Until a sleep, a wait or a failed attempt ends. */
+          readonly delayMs?: number | undefined;
+          /** Of a `failure`: the steps that a retry repeats. */
+          readonly steps?: readonly string[] | undefined;
+          /** Of a `failure`: it forbids a retry. */
+          readonly final?: boolean | undefined;
+          /** The child of a `call`. */
+          readonly job?: JobSubmission | undefined;
+        }[]
+      | null
+      | undefined;
+    /** The earliest `dueMs` of its pending waits. */
+    readonly dueMs?: number | null | undefined;
+    /** Gives the job back until its history grows. */
+    readonly suspend?: boolean | null | undefined;
+  }[];
+};
+
+type JobEventBody = {
+  readonly name: string;
+  /** Any JSON value, as large as a message. */
+  readonly data?: unknown;
+  /** An event with the id of an earlier one changes nothing. */
+  readonly id?: string | null | undefined;
 };
 
 type TimersBody =
@@ -4684,6 +4832,15 @@ type QueueOptionsPatch = {
   readonly idRetentionSeconds?: number | null | undefined;
   /** Keeps only the records of this many jobs, those that have ended last. 0: no limit. Default off. */
   readonly keepFinishedJobs?: number | null | undefined;
+  /** The `keepSeconds` and `ttlSeconds` of new jobs whose submit has neither. Default off. */
+  readonly jobKeepSeconds?: number | null | undefined;
+  /** Cancels each new job that is still open this long after it became due. Default off. */
+  readonly jobDeadlineSeconds?: number | null | undefined;
+  /**
+   * Its workers replay steps, so a cancellation reaches the code of a running job before its first stored
+   * step too. Default off.
+   */
+  readonly durableSteps?: boolean | null | undefined;
   /** The queues to read: a name, or a list of names and `{queue, where}`. Null ends the reading. */
   readonly from?: unknown;
   /** A filter: text, or a list of conditions. */
@@ -4734,6 +4891,8 @@ type JobSubmission = {
   /** While a job with its `key` is open, one more run follows, with the newest payload. */
   readonly followUp?: boolean | null | undefined;
   readonly delayMs?: number | null | undefined;
+  /** With `followUp`: later submits put the job off until at most this long after the first. */
+  readonly maxDelayMs?: number | null | undefined;
   /**
    * Until a group has passed the message, its partition goes before those of its key with a lower
    * priority.

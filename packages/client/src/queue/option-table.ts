@@ -205,4 +205,21 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
     section: 'retention',
     text: 'Keeps only the records of this many jobs, those that have ended last. 0: no limit.',
   },
+  jobKeepSeconds: {
+    default: 0,
+    clamp: [0, 2147483647],
+    section: 'retention',
+    text: 'The keepSeconds and ttlSeconds of new jobs whose submit has neither.',
+  },
+  jobDeadlineSeconds: {
+    default: 0,
+    clamp: [0, 2147483647],
+    section: 'delivery',
+    text: 'Cancels each new job that is still open this long after it became due.',
+  },
+  durableSteps: {
+    default: false,
+    section: 'delivery',
+    text: 'Its workers replay steps, so a cancellation reaches the code of a running job before its first stored step too.',
+  },
 };

@@ -89,6 +89,8 @@ export interface JobEvents {
   delayedOffset(at: GroupAt, cursorRow: number): number | undefined;
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
+  /** Whether the failure of a message goes to the code of the job that has called it, in place of a dead letter. */
+  reportsFailure(message: GroupMessage): boolean;
   /** The priority of the job that has failed with this dead letter of a queue and partition, if any has. */
   priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined;
   /** A dead letter's copy is now the newest message of a partition. */

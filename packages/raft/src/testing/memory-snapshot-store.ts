@@ -1,7 +1,7 @@
 // A SnapshotStore in memory, on a log and checkpoints in memory. Its pieces are bytes like those of the
 // real one, chained by a hash, so that lost, damaged and reordered pieces are noticed here, too.
 
-import { assert, ByteReader, ByteWriter, CodecError, hash32 } from '@queen-ts/base';
+import { assert, ByteReader, ByteWriter, CodecError, hash32, concatBytes } from '@queen-ts/base';
 import type { Entry, EntryType } from '../ports.ts';
 import type {
   IncomingSnapshot,
@@ -107,7 +107,7 @@ class MemoryIncoming implements IncomingSnapshot {
   async finish(): Promise<SnapshotDescription> {
     await Promise.resolve();
     const { log, checkpoints, onEnded } = this.#parts;
-    const { stored, ...retained } = decode(concat(this.#bodies));
+    const { stored, ...retained } = decode(concatBytes(this.#bodies));
     const { index, membership } = stored.meta;
     const { term } = stored;
     const onDurable = (): void => {
@@ -197,16 +197,6 @@ function listOf<T>(count: number, read: () => T): T[] {
   const list: T[] = [];
   for (let left = count; left > 0; left--) list.push(read());
   return list;
-}
-
-function concat(bodies: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(bodies.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const body of bodies) {
-    bytes.set(body, at);
-    at += body.length;
-  }
-  return bytes;
 }
 
 function hashOf(body: Uint8Array, chain: number): number {

@@ -340,6 +340,16 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
       { leaseId, children: [{ ...JOB, partition: 'child' }] },
     ],
   ],
+  writeJobSteps: [
+    ({ running: { leaseId } }) => [
+      'POST',
+      '/jobs/steps',
+      { jobs: [{ id: 'running', leaseId, entries: [{ kind: 'run', name: 'a', result: SECRET }] }] },
+    ],
+    post('/jobs/steps', { jobs: [{ id: 'running' }] }),
+  ],
+  getJobHistory: [get('/jobs/running/history')],
+  sendJobEvent: [post('/jobs/running/events', { name: 'e', data: SECRET, id: 'e' })],
   writeTimers: [
     post('/timers', [TIMER]),
     post('/timers', [{ op: 'cancel', queue: 'orders', timerKey: 'k' }]),

@@ -43,7 +43,10 @@ export const LARGEST_READS: Readonly<Record<string, Fill>> = {
         status: 'completed',
         result: VALUE,
       });
+    for (let i = 0; i < 5 * share; i += 1)
+      await ask('POST', '/jobs/last/events', { name: 'e', data: PAYLOAD });
     return {
+      getJobHistory: get('/jobs/last/history'),
       readJobs: ['POST', '/jobs/read', { ids }],
       listJobs: get('/jobs?limit=1000'),
       getJob: get('/jobs/last?payload=true'),

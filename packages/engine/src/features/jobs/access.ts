@@ -11,6 +11,7 @@ import { Jobs } from './records/state.ts';
 
 const OPS = {
   see: ['read', 'produce', 'consume'],
+  inspect: ['read', 'consume'],
   produce: ['produce'],
   consume: ['consume'],
 } as const;

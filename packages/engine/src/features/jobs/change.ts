@@ -6,7 +6,7 @@ import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
-import { cancelJob, endLeases } from './cancellation/cancel.ts';
+import { cancelJob, endLeases, requestCancellation } from './cancellation/cancel.ts';
 import { CatchUp } from './catch-up.ts';
 import { giveUp } from './pipelines/abort.ts';
 import { groupsAt } from './places.ts';
@@ -15,6 +15,7 @@ import {
   awaitsResult,
   hasFlag,
   isCancelledJob,
+  isCancelling,
   isJobFor,
   isOpenState,
   isResultLost,
@@ -24,7 +25,13 @@ import type { Job } from './records/record.ts';
 import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
 import { lacksKeyFor } from './records/secrets.ts';
 import { isInLease } from './sweep.ts';
-import { completionOf, lacksResult, storeProgress, updateJob } from './records/write.ts';
+import {
+  completionOf,
+  hasArchive,
+  lacksResult,
+  storeProgress,
+  updateJob,
+} from './records/write.ts';
 import { refuseResults } from './records/room.ts';
 
 type Change = CommandOf<'changeJob'>;
@@ -70,10 +77,11 @@ export function planChangeJob(
   const job = jobToChange(context, id, action === 'cancel' ? 'produce' : 'consume');
   if ('kind' in job) return job;
   if (action === 'cancel') {
-    const ended = isOpenState(job.state) ? cancelJob(context, job) : job;
+    const flag = command.force === true && hasArchive(state) ? JOB_FLAG.FORCED : 0;
+    const ended = isOpenState(job.state) ? requestCancellation(context, job, { flag }) : job;
     if (ended.state === 'failed') giveUp(context, ended);
     if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);
-    return { kind: 'changeJob', state: ended.state };
+    return { kind: 'changeJob', state: ended.state, cancelling: isCancelling(ended) || undefined };
   }
   if (!isOpenState(job.state) && !(action === 'complete' ? lacksResult(job) : awaitsResult(job)))
     return { kind: 'changeJob', state: job.state };
@@ -82,7 +90,8 @@ export function planChangeJob(
   const refusal = lacksKeyFor(state, job) ? LEADER_LACKS_KEY : refuseResults(context, [command]);
   if (refusal !== undefined) return refusal;
   let changed: Job;
-  if (action === 'complete') {
+  if (action === 'complete' && isCancelling(job)) changed = cancelJob(context, job);
+  else if (action === 'complete') {
     const change = completionOf(context, job, command);
     const isLost = change.error !== undefined;
     // The first result without room ends its job. A later one changes nothing, so its worker is told.

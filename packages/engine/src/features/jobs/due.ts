@@ -16,6 +16,9 @@ import {
   unlinkDependencies,
 } from './dependencies/links.ts';
 import { stepRepair, stepRetry } from './dependencies/repair.ts';
+import { requestCancellation } from './cancellation/cancel.ts';
+import { wakeJob } from './history/append.ts';
+import { reviewEventId } from './history/events.ts';
 import { stepAbort } from './pipelines/abort.ts';
 import { advanceParent } from './pipelines/advance.ts';
 import { stepResume } from './pipelines/suspension.ts';
@@ -24,7 +27,14 @@ import { releaseJob } from './submit/message.ts';
 import { isAwaited, isYetToBePassed, rowNamed } from './places.ts';
 import { reviewProvisional, stepCursors } from './cancellation/provisional-cursors.ts';
 import { phaseOf } from './records/phases.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isWithheld } from './records/record.ts';
+import {
+  JOB_FLAG,
+  hasFlag,
+  isDurable,
+  isHeldJob,
+  isWithheld,
+  overdueUs,
+} from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { resumeSweep } from './sweep.ts';
@@ -123,6 +133,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.PROVISIONAL) reviewProvisional(context, row);
   else if (kind === SIDE.RETRY_DELAY || kind === SIDE.MERGED) setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
+  else if (kind === SIDE.EVENT) reviewEventId(context, row);
   else if (kind === SIDE.RESUME) stepResume(context, row.key);
   else if (kind === SIDE.ABORT) stepAbort(context, row);
   else if (kind === SIDE.RETRY) stepRetry(context, tenant, row);
@@ -136,11 +147,13 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
 
 function planRecord(context: PlanContext, job: Job): void {
   if (setsAside(context, job)) return;
+  if (overdueUs(job) <= context.state.nowUs)
+    return void requestCancellation(context, job, { flag: JOB_FLAG.OVERDUE });
   switch (phaseOf(job)) {
     case 'held':
       return releaseInOrder(context, job);
     case 'suspended':
-      return advanceParent(context, job);
+      return isDurable(job) ? wakeJob(context, job) : advanceParent(context, job);
     case 'acked':
       return giveUpResult(context, job);
     case 'finished':

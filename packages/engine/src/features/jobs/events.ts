@@ -33,6 +33,8 @@ import { hasCancelledIn } from './cancellation/skipped-places.ts';
 import { isKeyTaken } from './catch-up.ts';
 import { hasLostChild } from './dependencies/lost-children.ts';
 import { marksOf, startJobs } from './deliveries.ts';
+import { retried } from './history/append.ts';
+import { isAwaitedByCaller } from './history/child-ends.ts';
 import { BatchLimits } from './pipelines/batch-limits.ts';
 import { wakeFailingParent } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
@@ -289,7 +291,10 @@ export class JobTracker implements JobEvents {
     return (
       !isProvisional(state, at) &&
       !state.feature(BatchLimits).has(at) &&
-      !state.skips.hasHeld(at.row)
+      !state.skips.hasHeld(at.row) &&
+      // The completion of such a job may cancel it.
+      (this.#jobs.cancellingCount === 0 ||
+        !this.#jobs.places.steppedFrom(placeAt(state, at.row, 0)))
     );
   }
 
@@ -435,6 +440,13 @@ export class JobTracker implements JobEvents {
     });
   }
 
+  reportsFailure({ partition, group, offset }: GroupMessage): boolean {
+    const { groups, partitions } = this.#state;
+    const at = { group: groups.get(group)!, row: partitions.numbers.get(partition) };
+    const job = at.group.queue.jobCount === 0 ? undefined : this.#jobAt(at, offset);
+    return job !== undefined && isAwaitedByCaller(this.#jobs, job);
+  }
+
   priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined {
     const job = this.#jobOfLetter(letter, queue, partition);
     return job && priorityOfJob(job);
@@ -468,6 +480,7 @@ export class JobTracker implements JobEvents {
     // This frees the key if its holder is about to end.
     isKeyTaken(this.#context, job);
     updateJob(this.#context, job, {
+      ...(job.state === 'failed' && retried(this.#context, job)),
       ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
       flags: (job.flags & ~JOB_FLAG.REPAIRS) | listing | JOB_FLAG.REPLAYED | retrying,
@@ -482,7 +495,9 @@ export class JobTracker implements JobEvents {
   cannotRunAgain(id: string): boolean {
     const context = this.#context;
     const job = this.#jobs.find(context.scope.tenant, id);
-    return job !== undefined && (hasLostChild(context.state, job) || isKeyTaken(context, job));
+    if (job === undefined) return false;
+    const isLost = hasFlag(job, JOB_FLAG.COMPENSATED) || hasLostChild(context.state, job);
+    return isLost || isKeyTaken(context, job);
   }
 
   /** A job can become a dead letter only when its group has reached it, so it is due again now. */

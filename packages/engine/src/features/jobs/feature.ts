@@ -12,6 +12,9 @@ import { ARCHIVE_PASSES } from './archive/pass.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { planRetryJob } from './dependencies/repair.ts';
+import { planCalls } from './history/calls.ts';
+import { planEvent } from './history/events.ts';
+import { planWrites } from './history/write.ts';
 import { planStep } from './pipelines/step.ts';
 import { JOB_UPKEEP } from './due.ts';
 import { KEEP_FINISHED, PAGE_EXPIRY, planRemoveJobs } from './finished.ts';
@@ -25,8 +28,12 @@ import { hasArchive } from './records/write.ts';
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {
   commands: {
-    jobs: (context, command) =>
-      command.step ? planStep(context, command, command.step) : planJobs(context, command),
+    jobs(context, command) {
+      if (command.calls) return planCalls(context, command, command.calls);
+      return command.step ? planStep(context, command, command.step) : planJobs(context, command);
+    },
+    jobHistories: planWrites,
+    jobEvent: planEvent,
     changeJob: planChangeJob,
     removeJobs: planRemoveJobs,
     retryJob: planRetryJob,
@@ -138,7 +145,7 @@ function* dump(state: State): Generator<string> {
   for (const { number, jobCount } of state.queues.values())
     if (jobCount > 0) yield `job places in queue ${number}: ${jobCount}`;
   const readable = (name: string, it: unknown): unknown => {
-    if (/^(submitter|step|parent|parentStep)$/.test(name) && it === 0) return undefined;
+    if (/^(submitter|step|parent|parentStep|endByUs)$/.test(name) && it === 0) return undefined;
     return it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
   };
   for (const job of [...rows.jobs()].toSorted((a, b) => a.serial - b.serial))

@@ -26,6 +26,7 @@ import * as fc from 'fast-check';
 import type { Envelope, Stamp } from '../../messaging/envelope/envelope.ts';
 import type { Mark } from '../../state/erasure-marks.ts';
 import type { Survivor } from '../../state/survivors.ts';
+import type { History } from '../jobs/history/history.ts';
 import type { Job, JobPlace } from '../jobs/records/record.ts';
 import type { TimerRow } from '../timers/state.ts';
 
@@ -42,7 +43,7 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
   {
     serial: LATER,
     state: fc.constantFrom(...JOB_STATES),
-    flags: uint(20),
+    flags: uint(31),
     tenant: fc.oneof(fc.constant(DEFAULT_TENANT), NAME),
     id: NAME,
     queue: NAME,
@@ -75,7 +76,20 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
     step: orZero(UINT),
     parent: orZero(uint(50)),
     parentStep: UINT,
-    alias: maybe(fc.tuple(UINT, UINT)),
+    alias: maybe(fc.tuple(POSITIVE, UINT)),
+    endByUs: orZero(LATER),
+    history: maybe(
+      recordOf<History>({
+        length: UINT,
+        steps: UINT,
+        written: UINT,
+        openChildren: UINT,
+        wakeMs: UINT,
+        bytes: UINT,
+        chunks: BYTES,
+        tail: BYTES,
+      }),
+    ),
   },
   (job) => (job.parent === 0 ? { ...job, parentStep: 0 } : job),
 );

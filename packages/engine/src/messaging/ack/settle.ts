@@ -167,7 +167,9 @@ function passHead(
     isRedelivered = status === ACK_STATUS.RETRY || status === SKIPPED.LAST;
     if (isRedelivered) break;
     const isFailed = status === ACK_STATUS.FAILED;
-    const isLetter = becomesDeadLetter(settling.queue, status);
+    const isReported =
+      status !== ACK_STATUS.COMPLETED && context.jobs.reportsFailure({ partition, group, offset });
+    const isLetter = becomesDeadLetter(settling.queue, status) && !isReported;
     isStopped = isLetter && (!context.letters.hasRoom || context.spent.deadLetter);
     isRedelivered = isFailed && (isStopped || !failures.givesUp(offset));
     if (isRedelivered || isStopped) break;
@@ -176,7 +178,7 @@ function passHead(
       const retryCount = isFailed ? failures.before(offset) : failuresAt(cursor, offset);
       const letter = { partition, group, offset, retryCount, error: textOf(item) ?? DEFAULT_ERROR };
       fileDeadLetter(context, letter);
-    } else if (isFailed)
+    } else if (isFailed || isReported)
       context.jobs.gaveUp({ partition, group, offset }, textOf(item) ?? DEFAULT_ERROR, 0);
     offset = marked + 1;
   }

@@ -41,7 +41,7 @@ export function endMessage(
   const { group, reason } = end;
   const handout = readHandout(state, row);
   const { partition, offset } = handout;
-  const isFiled = createsDeadLetter(group, reason);
+  const isFiled = createsDeadLetter(group, reason) && !context.jobs.reportsFailure(handout);
   const waitUs = waitOf(group.popOptions.backoffMs, Infinity) * 1000;
   const laterUs = state.nowUs + Math.max(waitUs, NO_ROOM_WAIT_US_MIN);
   if (group.queue.options.pauseOnFailure && reason !== END_REASON.REJECTED) {

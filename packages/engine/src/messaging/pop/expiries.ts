@@ -112,7 +112,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
     context.emit(withRetries(cursor, { soloExpiries, soloOffset: offset, backoffUntilUs }));
     return;
   }
-  if (keepsDeadLetters) {
+  if (keepsDeadLetters && !context.jobs.reportsFailure({ ...cursor, offset })) {
     const error = `Delivered too often without an ack: the lease of delivery ${deliveries} expired while the message was alone (${limit} is ${options[limit]})`;
     fileDeadLetter(context, {
       partition: cursor.partition,

@@ -5,10 +5,19 @@ import type { Effect } from '@queen-ts/protocol';
 import { PAGE_PERIOD } from '../../features/jobs/archive/hash-index.ts';
 import { decodePage } from '../../features/jobs/archive/page.ts';
 import { pageRemoval } from '../../features/jobs/archive/pages.ts';
+import { chunksOf } from '../../features/jobs/history/history.ts';
 import { addressOf } from '../../features/jobs/records/data.ts';
 import { encodeChange } from '../../features/jobs/records/delta.ts';
 import { DATA_SIDES, SIDE, lastNumber, sideKey } from '../../features/jobs/records/keys.ts';
-import { DATA_FIELDS, JOB_FLAG, jobExpiryUs } from '../../features/jobs/records/record.ts';
+import {
+  DATA_FIELDS,
+  JOB_FLAG,
+  hasMessageRow,
+  isOpenState,
+  isSuspended,
+  jobExpiryUs,
+  mayRunAgain,
+} from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
 import { plainError } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
@@ -32,7 +41,8 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
     const { tenant, queue, id, serial } = old;
     const fields = DATA_FIELDS.filter((it) => isLost(old[it]));
     const sides = DATA_SIDES.filter((it) => isLost(side.get(sideKey(tenant, it, serial))?.value));
-    if (fields.length + sides.length === 0) continue;
+    const lostHistory = chunksOf(old.history).some((it) => survey.isLost(FAMILY.TIMERS, it));
+    if (fields.length + sides.length === 0 && !lostHistory) continue;
     // The next step must not run without its state.
     if (old.step > 0 && fields.includes('extra')) sides.push(SIDE.CHILDREN);
     survey.note({ kind: 'jobData', tenant, queue, name: id, offset: null, count: 1 });
@@ -46,16 +56,25 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
         flags: job.flags | JOB_FLAG.BARE | JOB_FLAG.KV_WORKER,
         error: lossOf('result'),
       };
-    if (sides.includes(SIDE.MESSAGE)) {
+    if (lostHistory) job = { ...job, history: undefined };
+    const lostMessage = sides.includes(SIDE.MESSAGE);
+    // Without its history, a job would repeat its steps.
+    if (lostMessage || (lostHistory && (isOpenState(old.state) || mayRunAgain(old)))) {
       const updatedUs = Math.max(job.updatedUs, survey.state.nowUs);
+      if (hasMessageRow(old) && !lostMessage) sides.push(SIDE.MESSAGE);
       job = {
         ...job,
-        state: 'removed',
-        places: [],
-        error: lossOf('message'),
+        state: lostMessage ? 'removed' : 'cancelled',
+        flags: job.flags & ~JOB_FLAG.SUSPENDED,
+        places: hasMessageRow(old) ? [] : job.places,
+        error: lossOf(lostMessage ? 'message' : 'history'),
         updatedUs,
         finishedUs: updatedUs,
       };
+      for (const { queue: number, partition, offset } of isSuspended(old) ? old.places : []) {
+        const key = sideKey(tenant, SIDE.RESUME, number, partition, offset);
+        yield { kind: 'jobSideSet', key, value: new Uint8Array(0), dueUs: 1 };
+      }
       dueUs = jobExpiryUs(job);
       // Its dependents fail.
       yield {

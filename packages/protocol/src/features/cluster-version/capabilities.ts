@@ -112,6 +112,7 @@ export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
   poolMemory: 8,
   deepRepairs: 8,
   jobArchive: 8,
+  durableSteps: 8,
 };
 
 /** The lowest cluster version at which a capability may be used. */

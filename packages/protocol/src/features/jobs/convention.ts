@@ -37,10 +37,21 @@ export const JOB_LIMITS = {
   depth: 64,
   /** Most messages in one pop of a queue with jobs, because each may change a record. */
   perPop: 2000,
+  /** Of one job's history. Its entries also include failed attempts, and the ends of waits. */
+  historySteps: 10_000,
+  historyEntries: 100_000,
+  historyBytes: 64 * 1024 * 1024,
+  stepNameBytes: 256,
 } as const;
 
 /** How long a record lasts after its job's end, unless its submit says otherwise. */
 export const JOB_LIFETIMES = { ttlSeconds: 7 * 86_400, keepSeconds: 86_400 } as const;
+
+/** The lease or the receipt under which a worker holds a job. */
+export interface JobHolder {
+  readonly leaseId?: Id128 | undefined;
+  readonly receipt?: Float64Array | undefined;
+}
 
 /** What a worker says about its job. `result` and `progress` are JSON. */
 export interface JobReport {

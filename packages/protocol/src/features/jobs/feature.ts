@@ -3,12 +3,15 @@
 import type { Sealing } from '../../block/sealing.ts';
 import type { Id128 } from '../../commands/ids.ts';
 import type { SentMessage } from '../../commands/sent-message.ts';
+import { versionOfCapability } from '../cluster-version/capabilities.ts';
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { bytesRecord, storedRecord } from '../../records/stored-record.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 import { JOB_STATES, isLargeResult } from './convention.ts';
-import type { JobReport, JobState } from './convention.ts';
+import type { JobHolder, JobReport, JobState } from './convention.ts';
+import { HISTORY_WRITTEN, SEND_EVENT, WRITE_HISTORIES, bytesOfWrite } from './history.ts';
+import type { HistoryWrite } from './history.ts';
 
 /** A job to submit. */
 export interface JobItem extends SentMessage {
@@ -20,6 +23,8 @@ export interface JobItem extends SentMessage {
   /** While an open job has its `key`, it runs after that one. */
   readonly followUp?: true;
   readonly delayUs: number;
+  /** Later follow-ups put it off until at most this long after its first submit. */
+  readonly delayUsMax?: number;
   readonly dependsOn: readonly string[];
   /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
   readonly missingDependency?: 'fail';
@@ -27,13 +32,9 @@ export interface JobItem extends SentMessage {
   readonly isUnplaced?: true;
   readonly ttlSeconds: number;
   readonly keepSeconds: number;
+  /** Whether its submit has named either. If not, its queue may have another default. */
+  readonly hasOwnLifetime?: true;
   readonly sealing: Sealing;
-}
-
-/** The lease or the receipt under which a worker holds a job. */
-export interface JobHolder {
-  readonly leaseId?: Id128 | undefined;
-  readonly receipt?: Float64Array | undefined;
 }
 
 /** The end of a step: job `id` is given back, and waits for its children. `state` and `progress` are JSON. */
@@ -54,14 +55,22 @@ export interface JobsCommand {
   readonly producerSub: string | null;
   /** Makes the items the children of a job. */
   readonly step?: JobStep;
+  /** Makes them the children that the `call` entries of this write name, in their order. */
+  readonly calls?: HistoryWrite;
 }
 
 /** It is remembered for retries, so it lists only the items that created no job. */
-const JOBS_OUTCOME = storedRecord('jobs', {
-  idBase: field.id,
-  found: field.list(field.struct({ position: field.uint, id: field.text })),
-  refused: field.list(field.struct({ position: field.uint, code: field.text, error: field.text })),
-});
+const JOBS_OUTCOME = storedRecord(
+  'jobs',
+  {
+    idBase: field.id,
+    found: field.list(field.struct({ position: field.uint, id: field.text })),
+    refused: field.list(
+      field.struct({ position: field.uint, code: field.text, error: field.text }),
+    ),
+  },
+  { written: HISTORY_WRITTEN },
+);
 
 export type JobsOutcome = RecordOf<typeof JOBS_OUTCOME>;
 
@@ -70,9 +79,11 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
+  clusterVersion: ({ calls, items }) =>
+    versionOfCapability(calls || items.some((it) => it.delayUsMax) ? 'durableSteps' : 'jobs'),
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
-  payloadBytes: ({ items }) =>
-    items.reduce((sum, it) => sum + it.headers.length + it.payload.length, 0),
+  payloadBytes: ({ items, calls }) =>
+    items.reduce((sum, it) => sum + it.headers.length + it.payload.length, bytesOfWrite(calls)),
 };
 
 /** Changes one job. `progress` and `complete` need the lease or the receipt of its message. */
@@ -84,7 +95,12 @@ export interface ChangeJobCommand extends Pick<JobReport, 'result' | 'progress'>
   readonly force?: boolean | undefined;
 }
 
-const CHANGE_OUTCOME = storedRecord('changeJob', { state: field.oneOf(...JOB_STATES) });
+/** `cancelling` is set if the job is open, and its code has been told of a cancellation. */
+const CHANGE_OUTCOME = storedRecord(
+  'changeJob',
+  { state: field.oneOf(...JOB_STATES) },
+  { cancelling: field.boolean },
+);
 
 const CHANGE: FeatureCommandTraits<ChangeJobCommand, RecordOf<typeof CHANGE_OUTCOME>> = {
   kind: 'changeJob',
@@ -171,7 +187,7 @@ const ROW = {
 
 /** The feature, as `features.ts` lists it. An effect without a value removes its row. */
 export const JOBS = {
-  commands: [SUBMIT, CHANGE, REMOVE, RETRY],
+  commands: [SUBMIT, CHANGE, REMOVE, RETRY, WRITE_HISTORIES, SEND_EVENT],
   effects: [
     // A whole record. Only logs of cluster version 6 have it.
     storedRecord('jobSet', ROW),

@@ -43,6 +43,7 @@ const FIELDS = new FieldNames([
   'key',
   'followUp',
   'delayMs',
+  'maxDelayMs',
   'dependsOn',
   'missingDependency',
   'ttlSeconds',
@@ -126,7 +127,7 @@ function validItem(sent: Sent, context: TimersContext): JobItem | undefined {
   }
 }
 
-function isOddlyNamed({ queue, partition }: JobItem): boolean {
+export function isOddlyNamed({ queue, partition }: JobItem): boolean {
   return (nameWarning('queue', queue) ?? nameWarning('partition', partition)) !== undefined;
 }
 
@@ -182,6 +183,15 @@ export function readJobs(array: JsonSource, context: TimersContext): JobsCommand
 }
 
 function readItems(array: JsonSource, context: TimersContext, name: string): JobsCommand {
+  return readSources(elementsOf(array, JOB_LIMITS.perRequest), context, name);
+}
+
+/** Reads jobs wherever they lie. `elements` is undefined if there are too many. */
+export function readSources(
+  elements: readonly JsonSource[] | undefined,
+  context: TimersContext,
+  name: string,
+): JobsCommand {
   const { producerSub } = context;
   const { perRequest, dependenciesPerRequest } = JOB_LIMITS;
   const refusal = refuseSub(producerSub);
@@ -191,7 +201,6 @@ function readItems(array: JsonSource, context: TimersContext, name: string): Job
       'too_large',
       `a request may have ${perRequest} jobs with ${dependenciesPerRequest} dependencies in all: split it`,
     );
-  const elements = elementsOf(array, perRequest);
   if (elements === undefined) throw tooMany();
   const items: JobItem[] = [];
   let sent: Sent | undefined;
@@ -244,18 +253,20 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     key: keyIn(sent, 'key'),
     ...followUpIn(sent, dependsOn),
     delayUs,
+    ...delayMaxIn(sent, delayUs),
     priority,
     dependsOn,
     ...missingDependencyIn(sent),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? JOB_LIFETIMES.ttlSeconds,
     keepSeconds: secondsIn(sent, 'keepSeconds') ?? JOB_LIFETIMES.keepSeconds,
+    ...((sent.has('ttlSeconds') || sent.has('keepSeconds')) && { hasOwnLifetime: true }),
     headers: headersIn(sent, context, dependsOn.length),
     payload,
     sealing: SEALING.NONE,
   };
 }
 
-function bytesIn<N extends string>(sent: SentObject<N>, name: N): Uint8Array | undefined {
+export function bytesIn<N extends string>(sent: SentObject<N>, name: N): Uint8Array | undefined {
   const source = sent.source(name);
   return source?.scanner.bytes.subarray(source.start, source.scanner.skipValue(source.start));
 }
@@ -289,6 +300,14 @@ function delayIn(sent: Sent, { timerLimits = TIMER_LIMITS_DEFAULT }: TimersConte
   if (delayMs <= delayMsMax) return Math.max(0, Math.ceil(delayMs * 1000));
   const message = `delayMs may be at most ${delayMsMax}: submit it later, or raise QUEEN_TIMERS_MAX_HORIZON_S`;
   throw new BrokerError('timer_horizon_exceeded', message);
+}
+
+function delayMaxIn(sent: Sent, delayUs: number): Pick<JobItem, 'delayUsMax'> | undefined {
+  if (!sent.has('maxDelayMs')) return undefined;
+  const delayUsMax = Math.ceil((readNumber(sent.get('maxDelayMs')) ?? 0) * 1000);
+  if (readBoolean(sent.get('followUp')) !== true) throw bad('maxDelayMs needs followUp: set it');
+  if (Number.isSafeInteger(delayUsMax) && delayUsMax >= Math.max(1, delayUs)) return { delayUsMax };
+  throw bad('maxDelayMs must be a positive number of milliseconds, and at least delayMs');
 }
 
 function dependenciesIn(sent: Sent): string[] {

@@ -284,6 +284,24 @@ export const QUEUE_OPTIONS = {
     section: 'retention',
     text: 'Keeps only the [records](jobs.md#finished-records) of this many jobs, those that have ended last. 0: no limit.',
   },
+  jobKeepSeconds: {
+    ...SECONDS,
+    since: 'durableSteps',
+    section: 'retention',
+    text: 'The `keepSeconds` and `ttlSeconds` of new [jobs](jobs.md#submit) whose submit has neither.',
+  },
+  jobDeadlineSeconds: {
+    ...SECONDS,
+    since: 'durableSteps',
+    section: 'delivery',
+    text: '[Cancels](steps.md#cancellation) each new job that is still open this long after it became due.',
+  },
+  durableSteps: {
+    type: 'boolean',
+    since: 'durableSteps',
+    section: 'delivery',
+    text: 'Its workers replay steps, so a [cancellation](steps.md#cancellation) reaches the code of a running job before its first stored step too.',
+  },
 } as const satisfies Readonly<Record<string, QueueOptionDescriptor>>;
 
 /** The value that turns an option off, or null if only null does. */

@@ -31,10 +31,16 @@ export function jobJson(
     children,
     failedWith,
     hasDependents,
+    cancelRequested,
+    deadlinePassed,
+    compensated,
+    step,
+    parentStep,
+    attempts,
     message,
   }: JobView & { readonly message?: JobMessage | undefined },
 ): JsonParts {
-  const { id, state, queue, partition, key, step } = job;
+  const { id, state, queue, partition, key, history } = job;
   const time = (us: number): string | undefined => (us === 0 ? undefined : calendar.formatUs(us));
   const failure = openJobError(job, opener);
   const updatedAt = time(job.updatedUs);
@@ -45,13 +51,18 @@ export function jobJson(
     partition,
     group: job.group === QUEUE_MODE_GROUP ? undefined : job.group,
     key,
-    // A delivery that has ended a step belongs to the same attempt as the next one.
-    attempts: Math.max(job.attempts - step, Math.min(step, 1)),
+    attempts,
     submittedAt: time(job.submittedUs),
     updatedAt,
     startedAt: time(job.startedUs),
     finishedAt: job.finishedUs === job.updatedUs ? updatedAt : time(job.finishedUs),
     dueAt: time(job.dueUs),
+    deadlineAt: time(job.endByUs),
+    wakeAt: waitingFor === 'step' ? time(history!.wakeMs * 1000) : undefined,
+    historyLength: history?.length,
+    cancelRequested,
+    deadlinePassed,
+    compensated,
     dependsOn,
     waitingFor,
     resultLost,
@@ -59,7 +70,7 @@ export function jobJson(
     step: step || undefined,
     children,
     parent,
-    parentStep: parent && job.parentStep,
+    parentStep: parent && parentStep,
     failedWith,
     hasDependents,
     error: failure?.error,
@@ -135,7 +146,7 @@ function resultOf({ encryption }: Edge, { job }: JobView): Uint8Array | undefine
   }
 }
 
-function jsonOfParts(parts: JsonParts, status = 200): Response {
+export function jsonOfParts(parts: JsonParts, status = 200): Response {
   const chunks: Uint8Array[] = [];
   let text = '';
   for (const part of parts) {

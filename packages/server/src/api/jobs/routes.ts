@@ -17,6 +17,7 @@ import {
 import { readState, requireCapability, submitCommand } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 import { TOKEN_PARAMETER } from '../watch/stream.ts';
+import { sendEvent, showHistory, writeHistories } from './history.ts';
 import { awaitEnd, JOB_WAIT_MS, requireReadGrant, showResults } from './reads.ts';
 import { endsResponse, jobJson, jobsResponse } from './render.ts';
 import * as schemas from './schemas.ts';
@@ -37,6 +38,7 @@ const REPORT_ERRORS = [...JOB_STORE_ERRORS, 'job_not_found', 'job_not_held'] as 
 const ID = 'fe64892557ff4kq0c71z141z3';
 const LEASE_ID = '019b76da-a800-7000-8000-000000000000';
 const TIME = '2026-01-01T00:00:00.000000Z';
+const CLOCK_MS = Date.parse(TIME);
 const WAITING = {
   id: ID,
   state: 'waiting',
@@ -344,8 +346,8 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
         action: 'cancel',
         force: query.force || undefined,
       } as const;
-      const { state } = await submitCommand(edge, write, command);
-      return { cancelled: state === 'cancelled', job: await currentJob(edge, id) };
+      const { state, cancelling = false } = await submitCommand(edge, write, command);
+      return { cancelled: state === 'cancelled' || cancelling, job: await currentJob(edge, id) };
     },
   }),
   route({
@@ -361,7 +363,13 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
         '`retried` is false if the job has not failed, has lost its message, has a failed dependency, or an open job has its key.',
       ),
     },
-    errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'maintenance', 'job_not_found'],
+    errors: [
+      ...JOB_STORE_ERRORS,
+      ...KEY_ERRORS,
+      'maintenance',
+      'job_not_found',
+      'job_not_retryable',
+    ],
     handle: retryJob,
   }),
   route({
@@ -422,6 +430,68 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     errors: [...REPORT_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
     bodyBudget: 'pushBudget',
     handle: submitChildren,
+  }),
+  route({
+    ...WRITE,
+    on: 'POST /api/v1/jobs/steps',
+    id: 'writeJobSteps',
+    mountPath: '/api/v1/jobs/:jobId',
+    openTo: 'clients',
+    input: { createsNames: true, reviewsBodyOnDemand: true },
+    summary: 'Appends to the histories of jobs that the caller holds, suspends them, or reads on.',
+    body: takesBytes(schemas.JobWritesBody, {
+      run: {
+        jobs: [{ id: ID, leaseId: LEASE_ID, entries: [{ kind: 'run', name: 'ship', result: 7 }] }],
+      },
+    }),
+    responses: {
+      200: returns(
+        schemas.JobWrites,
+        { jobs: [{ status: 'stored', length: 1, clockMs: CLOCK_MS }] },
+        'One result per job. It has the `entries` from `from` on, unless those are the ones that were sent.',
+      ),
+    },
+    errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'timer_horizon_exceeded', 'cluster_version'],
+    bodyBudget: 'ackBudget',
+    handle: writeHistories,
+  }),
+  route({
+    ...READ,
+    on: 'GET /api/v1/jobs/:jobId/history',
+    id: 'getJobHistory',
+    summary: "Reads the entries of a job's history.",
+    query: {
+      from: parameter.withDefault(
+        0,
+        parameter.digits('The position of the first entry.', 6, 'a whole number from 0 to 999999'),
+      ),
+    },
+    responses: {
+      200: returns(
+        schemas.JobHistory,
+        {
+          entries: [{ kind: 'run', name: 'ship', result: 7, at: TIME, clockMs: CLOCK_MS }],
+          length: 1,
+          clockMs: CLOCK_MS,
+        },
+        'A page.',
+      ),
+    },
+    errors: [...KEY_ERRORS, 'job_not_found', 'standby'],
+    handle: showHistory,
+  }),
+  route({
+    ...WRITE,
+    on: 'POST /api/v1/jobs/:jobId/events',
+    id: 'sendJobEvent',
+    role: 'write-only',
+    openTo: 'clients',
+    summary: 'Appends an event to the history of an open job.',
+    body: takesBytes(schemas.JobEventBody, { one: { name: 'approval', data: { by: 'ada' } } }),
+    responses: { 200: returns(schemas.ChangedJob, { state: 'waiting' }, 'The event is stored.') },
+    errors: [...JOB_STORE_ERRORS, 'job_not_found', 'job_ended', 'history_full', 'cluster_version'],
+    bodyBudget: 'pushBudget',
+    handle: sendEvent,
   }),
 ]);
 

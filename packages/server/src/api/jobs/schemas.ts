@@ -40,6 +40,12 @@ export const JobSubmission = z.object({
     .nullish()
     .describe('While a job with its `key` is open, one more run follows, with the newest payload.'),
   delayMs: z.number().nullish(),
+  maxDelayMs: z
+    .number()
+    .nullish()
+    .describe(
+      'With `followUp`: later submits put the job off until at most this long after the first.',
+    ),
   priority: SentPriority,
   dependsOn: z
     .array(z.string())
@@ -97,7 +103,19 @@ export const JobDetail = z
     finishedAt: Microseconds.optional(),
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),
-    waitingFor: z.enum(['delay', 'dependencies', 'children', 'result']).optional(),
+    waitingFor: z.enum(['delay', 'dependencies', 'children', 'step', 'result']).optional(),
+    deadlineAt: Microseconds.optional().describe('When it is cancelled if it is still open.'),
+    wakeAt: Microseconds.optional().describe('When its wait for a step ends at the latest.'),
+    historyLength: Count.optional().describe('The number of entries in its history.'),
+    cancelRequested: z
+      .boolean()
+      .optional()
+      .describe('It is open, and its code is told that it is cancelled.'),
+    deadlinePassed: z.boolean().optional().describe('Its deadline has cancelled it.'),
+    compensated: z
+      .boolean()
+      .optional()
+      .describe('It has failed with a step and has run later ones, so it cannot be retried.'),
     leaseExpired: z
       .boolean()
       .optional()
@@ -238,4 +256,86 @@ export const JobResults = z.object({
     ),
   step: Count.optional().describe('The step that gets these results; absent for step 0.'),
   next: Count.optional().describe('The `from` of the next page; absent on the last.'),
+});
+
+const StepName = z.string().min(1).max(JOB_LIMITS.stepNameBytes);
+
+const entryMembers = {
+  name: StepName.optional().describe('Of the step.'),
+  event: StepName.optional().describe('The name of an event, or of those that a `wait` takes.'),
+  result: z.unknown().optional(),
+  error: z.unknown().optional(),
+  durationMs: z.number().optional(),
+  delayMs: z.number().optional().describe('Until a sleep, a wait or a failed attempt ends.'),
+  steps: z.array(z.string()).optional().describe('Of a `failure`: the steps that a retry repeats.'),
+  final: z.boolean().optional().describe('Of a `failure`: it forbids a retry.'),
+};
+
+export const JobWritesBody = z.object({
+  jobs: z
+    .array(
+      JobProgressBody.omit({ progress: true }).extend({
+        id: z.string(),
+        from: Count.nullish().describe('How many entries of the history the caller knows.'),
+        entries: z
+          .array(
+            z.looseObject({
+              kind: z.enum(['run', 'sleep', 'wait', 'call', 'failure']),
+              ...entryMembers,
+              job: JobSubmission.optional().describe('The child of a `call`.'),
+            }),
+          )
+          .max(JOB_LIMITS.perRequest)
+          .nullish(),
+        dueMs: Count.nullish().describe('The earliest `dueMs` of its pending waits.'),
+        suspend: z.boolean().nullish().describe('Gives the job back until its history grows.'),
+      }),
+    )
+    .max(JOB_LIMITS.perRequest),
+});
+
+export const HistoryEntry = z.looseObject({
+  kind: z.enum([
+    'run',
+    'sleep',
+    'wait',
+    'call',
+    'failure',
+    'event',
+    'child',
+    'timer',
+    'cancel',
+    'retry',
+  ]),
+  ...entryMembers,
+  job: z.string().optional().describe('The id of a child.'),
+  state: State.optional().describe('How a `child` has ended.'),
+  data: z.unknown().optional().describe('Of an `event`.'),
+  code: z.string().optional().describe('Of a `cancel`: `job_cancelled` or `job_deadline`.'),
+  at: Microseconds,
+  clockMs: Count.describe("The same time on the broker's clock, which never goes back."),
+  dueMs: Count.optional().describe('`clockMs` plus `delayMs`.'),
+});
+
+export const JobHistory = z.object({
+  entries: z.array(HistoryEntry).describe('About 4 MiB of them.'),
+  length: Count.describe('Of the whole history.'),
+  clockMs: Count,
+});
+
+export const JobWrites = z.object({
+  jobs: z.array(
+    z.union([
+      JobHistory.partial({ entries: true }).extend({
+        status: z.enum(['stored', 'suspended', 'behind', 'read']),
+      }),
+      z.object({ error: z.string(), code: z.string() }),
+    ]),
+  ),
+});
+
+export const JobEventBody = z.object({
+  name: StepName,
+  data: z.unknown().optional().describe('Any JSON value, as large as a message.'),
+  id: StepName.nullish().describe('An event with the id of an earlier one changes nothing.'),
 });

@@ -37,6 +37,11 @@ export async function retryJob({
   query: { dependents },
 }: Call<{ jobId: string }, { dependents: boolean }>): Promise<Shown<typeof RetriedJob>> {
   const found = await readState(edge, (view) => readJob(view, id), 'leader');
+  if (found.compensated)
+    throw new BrokerError(
+      'job_not_retryable',
+      'the job has run later steps than the one that failed, and they may have undone earlier ones: submit a new job',
+    );
   // A repeat under an idempotency key must send the same command, so the job's state does not decide.
   const { retried } =
     dependents || found.mayKeepMessage
@@ -91,13 +96,20 @@ export async function report(
   return { state: (await submitCommand(edge, write, command)).state };
 }
 
-/** A text that is neither a lease id nor a genuine receipt holds nothing. */
 async function openHolder(edge: Edge, text: string): Promise<JobHolder> {
-  const leaseId = parseUuid(text);
-  if (leaseId !== undefined) return { leaseId };
-  const [opened] = await edge.receipts.open(
-    [text],
-    deadlineIn(edge, edge.config.statementTimeoutMs),
-  );
-  return 'fields' in opened! ? { receipt: Float64Array.from(opened.fields) } : {};
+  return (await openHolders(edge, [text]))[0]!;
+}
+
+/** A text that is neither a lease id nor a genuine receipt holds nothing. */
+export async function openHolders(edge: Edge, texts: readonly string[]): Promise<JobHolder[]> {
+  const leaseIds = texts.map((it) => parseUuid(it));
+  const receipts = texts.filter((_, i) => leaseIds[i] === undefined);
+  const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
+  const opened = receipts.length === 0 ? [] : await edge.receipts.open(receipts, deadlineUs);
+  let next = 0;
+  return leaseIds.map((leaseId) => {
+    if (leaseId !== undefined) return { leaseId };
+    const receipt = opened[next++]!;
+    return 'fields' in receipt ? { receipt: Float64Array.from(receipt.fields) } : {};
+  });
 }

@@ -33,6 +33,9 @@ const OTHERS = [
   'jobs',
   // The leader seals it, which test/integration/jobs/disk.test.ts checks.
   'changeJob',
+  // The same, by test/integration/tasks/steps.test.ts.
+  'jobHistories',
+  'jobEvent',
 ];
 
 function hasSecret(value: unknown): boolean {

@@ -7,6 +7,7 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { isKeptForParent } from '../dependencies/kept-children.ts';
+import { copiedHistory } from '../history/chunks.ts';
 import { addressOf, appendData, loadData, loggedBytes } from '../records/data.ts';
 import { hashOfId, hashOfSerial, serialKey } from '../records/keys.ts';
 import { DATA_FIELDS, JOB_FLAG, hasFlag, isNamed, jobExpiryUs } from '../records/record.ts';
@@ -122,6 +123,7 @@ function withCopiedData(context: PlanContext, archived: ArchivedJob): ArchivedJo
   };
   const job: JobDraft = { ...archived.job };
   for (const name of DATA_FIELDS) job[name] = copy(job[name]);
+  job.history = copiedHistory(context, job.history);
   return { job, dependencies: copy(dependencies), children: copy(children) };
 }
 

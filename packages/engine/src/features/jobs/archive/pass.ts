@@ -24,6 +24,7 @@ import {
   isCancelledJob,
   isFinished,
   isNamed,
+  isPipeline,
   mayRunAgain,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -41,6 +42,9 @@ const PAGE_BYTES_MAX = 256 * 1024;
 /** What a slot takes beside its record, and the effects for each place and link of its job. */
 const SLOT_BYTES = 48;
 const PLACE_BYTES = 96;
+
+/** What each byte of a history's addresses counts as. It limits a page to about 500 reads of chunks. */
+const READ_BYTES = 48;
 
 /** How many jobs one item of background work looks at. */
 const VISITS_MAX = 1024;
@@ -158,11 +162,12 @@ class Filling {
     const dependencies = hasFlag(job, JOB_FLAG.DEPENDENT)
       ? jobs.listOf(job, SIDE.DEPENDENCIES).slice()
       : undefined;
-    const children = job.step > 0 ? jobs.listOf(job, SIDE.CHILDREN).slice() : undefined;
+    const children = isPipeline(job) ? jobs.listOf(job, SIDE.CHILDREN).slice() : undefined;
     const bytes =
       SLOT_BYTES +
       jobs.rows.sizeOf(row) +
       loggedBytes(job) +
+      (job.history?.chunks.length ?? 0) * READ_BYTES +
       3 * (sizeOfData(dependencies) + sizeOfData(children)) +
       (job.state === 'completed' ? 0 : job.places.length * PLACE_BYTES);
     if (bytes > this.#bytesMax) return 'stays';
@@ -210,8 +215,8 @@ function mustStay(state: State, job: Job): boolean {
   const jobs = state.feature(Jobs);
   const { tenant, serial, parent, step } = job;
   // A cancellation finds open descendants through their ancestors in memory, and a retry may open a child again.
-  if ((step > 0 && jobs.lists.byParent.first([serial])) || (parent !== 0 && mayRunAgain(job)))
-    return true;
+  if (step > 0 && jobs.lists.byParent.first([serial])) return true;
+  if (parent !== 0 && mayRunAgain(job) && !hasFlag(job, JOB_FLAG.CALLED)) return true;
   const reader = jobs.firstEdge(tenant, SIDE.READER, serial);
   // `keepFinishedJobs` would bring a job that it cannot remove back into memory at once.
   const isCounted = state.tenants.queuesOf(tenant).get(job.queue)?.options.keepFinishedJobs;

@@ -5,8 +5,11 @@ import { settleSkipped } from '../../../messaging/groups/skipping.ts';
 import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { groupsAt } from '../places.ts';
+import { asDurable, withEntry } from '../history/append.ts';
+import { JOB_FLAG, awaitsResult, isCancelling, isDurable } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { changedJob, storeJob } from '../records/write.ts';
+import { Jobs } from '../records/state.ts';
+import { cancelDescendantsLater, storeCancelled, updateJob } from '../records/write.ts';
 import { isInLease } from '../sweep.ts';
 import { unblockGroup, withholdJob } from './unblock.ts';
 
@@ -14,13 +17,44 @@ import { unblockGroup, withholdJob } from './unblock.ts';
 export function cancelJob(
   context: PlanContext,
   old: Job,
-  change: Partial<Job> = { error: undefined },
+  change?: Partial<Job>,
   deadlineUs?: number,
 ): Job {
-  const wanted = changedJob(context.state, old, { ...change, state: 'cancelled' });
-  const job = storeJob(context, old, wanted, deadlineUs);
+  const job = storeCancelled(context, old, change, deadlineUs);
   withholdJob(context, job);
   return job;
+}
+
+/**
+ * Tells the code of an open job that it is cancelled, if it may have steps to undo. Any other job is cancelled at once.
+ * @param cause `error` is for a job that ends now, and `flag` is set in both cases.
+ */
+export function requestCancellation(
+  context: PlanContext,
+  job: Job,
+  { error, flag = 0 }: { readonly error?: Uint8Array; readonly flag?: number } = {},
+): Job {
+  const { state } = context;
+  const group = job.state === 'running' ? state.groups.get(job.runner) : undefined;
+  const mayHaveBegun = job.step === 0 && group?.queue.base.options.durableSteps === true;
+  const reachesCode = (isDurable(job) || mayHaveBegun) && !awaitsResult(job);
+  if (!reachesCode || flag === JOB_FLAG.FORCED)
+    return cancelJob(context, job, { error, flags: job.flags | flag });
+  if (isCancelling(job)) return job;
+  const code = flag === JOB_FLAG.OVERDUE ? 'job_deadline' : 'job_cancelled';
+  const durable = mayHaveBegun ? asDurable(job, group) : job;
+  const change = withEntry(context, durable, { kind: 'cancel', code });
+  // The children that it calls from now on compensate.
+  if (change.history.openChildren > 0)
+    cancelDescendantsLater(context, job, state.feature(Jobs).lastSerial);
+  return updateJob(context, job, {
+    ...change,
+    group: durable.group,
+    step: durable.step,
+    flags: change.flags | JOB_FLAG.CANCELLING | flag,
+    // A worker that has not seen the cancellation must not store what it has decided before.
+    history: { ...change.history, written: change.history.length },
+  });
 }
 
 /** Ends the leases that hold a cancelled job, so that its partition goes on without its worker. */

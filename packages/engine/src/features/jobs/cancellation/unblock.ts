@@ -1,7 +1,6 @@
 // Moves groups past cancelled jobs without waiting for a pop, so that none stays a group's head, its oldest pending
 // message, or the cause of a backoff.
 
-import { encodeUtf8 } from '@queen-ts/base';
 import { endFailurePause, isPausedFor } from '../../../messaging/flow-control/failure-pauses.ts';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
@@ -111,12 +110,8 @@ export function stepUnblock(context: PlanContext, key: Uint8Array): void {
   if (row && context.admitsPartition(row)) unblockGroup(context, { group, row }, offset);
 }
 
-/** Call it when a job has become `cancelled`. It may have any number of former places, so one row stands for those. */
+/** Call it when a job has become `cancelled`. */
 export function withholdJob(context: PlanContext, job: Job): void {
-  const { state } = context;
-  const { tenant, serial, group = '' } = job;
-  if (state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, serial) !== undefined)
-    setSide(context, sideKey(tenant, SIDE.CANCELLATION, serial), encodeUtf8(group), state.nowUs);
   for (const place of job.places) unblockGroups(context, job, place);
 }
 

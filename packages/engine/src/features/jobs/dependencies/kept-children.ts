@@ -1,6 +1,6 @@
 // The completed children that their parent still needs.
 
-import { isOpenState } from '../records/record.ts';
+import { isDurable, isOpenState } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import type { Jobs } from '../records/state.ts';
 
@@ -9,6 +9,7 @@ export function isKeptForParent(jobs: Jobs, { state, parent, parentStep }: Job):
   const job = state === 'completed' ? jobs.get(parent) : undefined;
   return (
     job?.step === parentStep + 1 &&
+    !isDurable(job) &&
     (isOpenState(job.state) || (job.state === 'failed' && job.letter !== 0))
   );
 }

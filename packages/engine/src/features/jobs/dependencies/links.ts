@@ -8,13 +8,16 @@ import { firstKeys } from '../../../state/scans.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
+import { tellCaller } from '../history/child-ends.ts';
 import { loadData, storeData } from '../records/data.ts';
 import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
 import {
   JOB_FLAG,
   hasFailedWithOther,
   hasFlag,
+  isDurable,
   isOpenState,
+  isPipeline,
   keepsMessage,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -24,6 +27,9 @@ import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
 import { isKeptForParent } from './kept-children.ts';
 
 const NO_VALUE = new Uint8Array(0);
+
+/** How long the end of a child waits that the history of its parent cannot take yet. */
+const UNTOLD_WAIT_US = 1_000_000;
 
 /** The further children that one item of background work covers. */
 const SIBLINGS_MAX = 15;
@@ -172,7 +178,7 @@ export function dependenciesOf(state: State, job: Job): Dependency[] | undefined
 
 /** The children of a job's latest step, or before that its dependencies. */
 export function awaitedBy(state: State, job: Job): Dependency[] {
-  return job.step > 0 ? listOf(state, job, SIDE.CHILDREN) : (dependenciesOf(state, job) ?? []);
+  return isPipeline(job) ? listOf(state, job, SIDE.CHILDREN) : (dependenciesOf(state, job) ?? []);
 }
 
 /** The first of those that has ended without completing. */
@@ -216,11 +222,22 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
     const stale = ended === undefined ? jobs.firstEdge(tenant, SIDE.READER, serial) : undefined;
     return setSide(context, stale ?? note.key);
   }
+  const waiter = jobs.get(lastNumber(edge));
+  const isCaller = waiter !== undefined && isDurable(waiter);
+  if (
+    isCaller &&
+    !tellCaller(context, waiter, decodeUtf8(note.value, 0, note.value.length)!, serial)
+  )
+    return setSide(context, note.key, note.value, context.state.nowUs + UNTOLD_WAIT_US);
   setSide(context, edge);
   if (ended !== undefined && jobs.firstEdge(tenant, SIDE.WAITER, serial) === undefined)
     setSide(context, note.key);
-  const waiter = jobs.get(lastNumber(edge));
-  if (waiter === undefined || !(isOpenState(waiter.state) || hasFailedWithOther(waiter))) return;
+  if (
+    waiter === undefined ||
+    isCaller ||
+    !(isOpenState(waiter.state) || hasFailedWithOther(waiter))
+  )
+    return;
   if (ended !== undefined)
     setSide(context, sideKey(tenant, SIDE.READER, serial, waiter.serial), NO_VALUE);
   const blockers = waiter.blockers - 1;

@@ -13,6 +13,7 @@ import type { Row } from '../../../tables/page.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { isKeyTaken } from '../catch-up.ts';
 import { jobToChange } from '../change.ts';
+import { retried } from '../history/append.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import {
   JOB_FLAG,
@@ -63,14 +64,20 @@ export function planRetryJob(
 /** Returns false if the job has not failed, has no message, waits on a failure, or its key is taken. */
 function reopen(context: PlanContext, job: Job): boolean | Refused {
   const { state } = context;
-  if (job.state !== 'failed' || isKeyTaken(context, job)) return false;
+  if (job.state !== 'failed' || hasFlag(job, JOB_FLAG.COMPENSATED) || isKeyTaken(context, job))
+    return false;
   if (!keepsMessage(job)) return replay(context, job);
   if (lastFailed(state, job) !== undefined) return false;
   const refusal = refuseOpening(context, job);
   if (refusal !== undefined) return refusal;
   unlink(context, job);
   const blockers = link(context, job, awaitedBy(state, job));
-  updateJob(context, job, { state: 'waiting', blockers, error: undefined });
+  updateJob(context, job, {
+    ...retried(context, job),
+    state: 'waiting',
+    blockers,
+    error: undefined,
+  });
   return true;
 }
 

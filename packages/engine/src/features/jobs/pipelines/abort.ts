@@ -4,7 +4,7 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
-import { cancelJob } from '../cancellation/cancel.ts';
+import { requestCancellation } from '../cancellation/cancel.ts';
 import { CatchUp } from '../catch-up.ts';
 import { LINK_KINDS, awaitedBy, unlink } from '../dependencies/links.ts';
 import { lastNumber, numbersKey, sideKey } from '../records/keys.ts';
@@ -12,6 +12,7 @@ import {
   JOB_FLAG,
   hasFailedWithOther,
   hasFlag,
+  isDurable,
   isHeldJob,
   isOpenState,
   isSuspended,
@@ -49,8 +50,9 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   setSide(context, key, numbersKey(serial - 1), deadlineUs);
   const child = new CatchUp(context).of(jobs.get(serial)!);
   if (isNeeded(state, child)) return;
+  const flag = (jobs.get(child.parent)?.flags ?? 0) & JOB_FLAG.FORCED;
   if (isOpenState(child.state))
-    cancelJob(context, child, { error: plainError('its parent has ended') });
+    requestCancellation(context, child, { error: plainError('its parent has ended'), flag });
   else giveUp(context, child);
 }
 
@@ -71,6 +73,7 @@ function isNeeded(state: State, child: Job): boolean {
 
 function needs(job: Job, child: Job): boolean {
   if (isHeldJob(job)) return job.parent === child.parent && !hasFlag(job, JOB_FLAG.TOLERANT);
+  if (isDurable(job)) return isOpenState(job.state) || (job.state === 'failed' && job.letter !== 0);
   return isSuspended(job) || (hasFailedWithOther(job) && job.letter !== 0);
 }
 

@@ -52,8 +52,12 @@ export function isDeadlocked(context: PlanContext, parent: Job): boolean {
 }
 
 function waitsFor({ side }: Jobs, job: Job, serial: number): boolean {
-  const isWaiting = isHeldJob(job) || isSuspended(job);
+  const isWaiting = isHeldJob(job) || isSuspended(job) || isCalling(job);
   return isWaiting && side.get(sideKey(job.tenant, SIDE.WAITER, serial, job.serial)) !== undefined;
+}
+
+function isCalling(job: Job): boolean {
+  return isOpenState(job.state) && Boolean(job.history?.openChildren);
 }
 
 function refused(message: string): Refused {
@@ -122,7 +126,11 @@ class Search {
 
   #blockersOf(job: Job): number[] {
     const { state } = this.#context;
-    const list = job.blockers > 0 ? awaitedBy(state, job) : [];
+    const list = isCalling(job)
+      ? this.#jobs.lists.byParent.firstRows([job.serial], VISITS_MAX)
+      : job.blockers > 0
+        ? awaitedBy(state, job)
+        : [];
     chargeWork(state, list.length);
     this.#visitsLeft -= list.length >> 2;
     return list.map(([, serial]) => serial).filter((it) => waitsFor(this.#jobs, job, it));
@@ -158,7 +166,7 @@ class Search {
     ) {
       const job = this.#jobs.get(next.serial)!;
       if (!this.#blocks(job, waiter, place)) break;
-      if (isSuspended(job)) this.#add([next.serial]);
+      if (isSuspended(job) || isCalling(job)) this.#add([next.serial]);
     }
     return goal;
   }

@@ -1,8 +1,15 @@
 // Ends a step of a job: stores its children, and gives its message back to wait for them, in one entry.
 
 import { utf8Size } from '@queen-ts/base';
-import type { JobsCommand, JobsOutcome, JobStep, Refused } from '@queen-ts/protocol';
-import { mintedJobId } from '@queen-ts/protocol';
+import type {
+  JobHolder,
+  JobItem,
+  JobsCommand,
+  JobsOutcome,
+  JobStep,
+  Refused,
+} from '@queen-ts/protocol';
+import { bytesOfWrite, mintedJobId } from '@queen-ts/protocol';
 import { countUnstarted, refund } from '../../../messaging/flow-control/refund.ts';
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
 import { stopAtHeld } from '../../../messaging/groups/skipping.ts';
@@ -19,7 +26,7 @@ import { awaitedBy, hasFailed, link, storeList, unlink } from '../dependencies/l
 import type { Dependency } from '../dependencies/links.ts';
 import { retainedRow } from '../places.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, isOpenState, isSuspended } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isDurable, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { fitProgress } from '../records/room.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
@@ -35,39 +42,85 @@ import { refuseDeadlock } from './deadlock.ts';
 const LINK_BYTES = 48;
 const LISTED_BYTES = 88;
 
+const DURABLE: Refused = {
+  kind: 'refused',
+  code: 'bad_request',
+  message: 'this job has durable steps: submit its children with "call" entries',
+};
+
+/** A delivery of a job. */
+export interface Delivery {
+  readonly group: GroupState;
+  readonly place: JobPlace;
+}
+
+/** `items` have their partitions and priorities. `commit` stores them, and returns the id that each has got. */
+export interface PreparedChildren {
+  readonly kind: 'prepared';
+  readonly items: readonly JobItem[];
+  readonly commit: () => { readonly outcome: JobsOutcome; readonly ids: readonly string[] };
+}
+
 /** Plans `POST /jobs/:id/children`. */
 export function planStep(
   context: PlanContext,
   sent: JobsCommand,
   step: JobStep,
 ): JobsOutcome | Refused {
-  const { state, scope } = context;
   const job = jobToChange(context, step.id, 'consume');
   if ('kind' in job) return job;
+  if (isDurable(job)) return DURABLE;
+  const held = deliveryOf(context, step, job);
+  if (held === undefined) return repeatedStep(context, sent, job) ?? notHeld(job);
+  if (lacksKeyFor(context.state, job)) return LEADER_LACKS_KEY;
+  const children = prepareChildren(context, sent, job, held.group);
+  if (children.kind === 'refused') return children;
+  const { outcome, ids } = children.commit();
+  suspend(context, job.serial, held.group, step, ids);
+  giveBack(context, held);
+  return outcome;
+}
+
+/** The group for which the caller holds a job that runs, and the place of its message. */
+export function deliveryOf(
+  { state, scope }: PlanContext,
+  holder: JobHolder,
+  job: Job,
+): Delivery | undefined {
   const isRunnable = isOpenState(job.state) && !isSuspended(job);
-  const group = state.groups.get((isRunnable && holderOf(scope, step, job)) || 0);
+  const group = state.groups.get((isRunnable && holderOf(scope, holder, job)) || 0);
   const place = job.places.find((it) => it.queue === group?.queue.number && retainedRow(state, it));
-  if (place === undefined) return repeatedStep(context, sent, job) ?? notHeld(job);
-  if (lacksKeyFor(state, job)) return LEADER_LACKS_KEY;
-  const items = placeChildren(context, sent, job, group!);
+  return place && { group: group!, place };
+}
+
+/** Decides whether a job, which `group` runs, may submit these children. */
+export function prepareChildren(
+  context: PlanContext,
+  sent: JobsCommand,
+  job: Job,
+  group: GroupState,
+): PreparedChildren | Refused {
+  const items = placeChildren(context, sent, job, group);
   let command = { ...sent, items };
-  const rank = rankOf(state.feature(Jobs), job);
+  const rank = rankOf(context.state.feature(Jobs), job);
   let submit = prepareJobs(context, command, undefined, rank);
   if (submit.kind !== 'refused' && needsReserve(context, command, submit.growthBytes)) {
     // The reserve must come back for the next steps. A child's record still lasts while its parent needs it.
-    command = { ...sent, items: items.map((it) => ({ ...it, keepSeconds: 1 })) };
+    const brief = { keepSeconds: 1, hasOwnLifetime: true } as const;
+    command = { ...sent, items: items.map((it) => ({ ...it, ...brief })) };
     submit = prepareJobs(context, command, undefined, rank);
   }
   if (submit.kind === 'refused') return submit;
-  const refusal =
-    refuseDeadlock(context, command, job, group!) ?? refuseRoom(context, job, command, submit);
-  if (refusal !== undefined) return refusal;
-  const outcome = submit.commit();
-  const found = new Map(outcome.found.map(({ position, id }) => [position, id]));
-  const ids = items.map((it, i) => found.get(i) ?? it.id ?? mintedJobId(command.idBase, i));
-  suspend(context, job.serial, group!, step, ids);
-  giveBack(context, group!, place);
-  return outcome;
+  const commit: PreparedChildren['commit'] = () => {
+    const outcome = submit.commit();
+    const found = new Map(outcome.found.map(({ position, id }) => [position, id]));
+    const ids = items.map((it, i) => found.get(i) ?? it.id ?? mintedJobId(command.idBase, i));
+    return { outcome, ids };
+  };
+  return (
+    refuseDeadlock(context, command, job, group) ??
+    refuseRoom(context, job, command, submit) ?? { kind: 'prepared', items, commit }
+  );
 }
 
 /** The outcome for a worker that has not received the first one. */
@@ -109,10 +162,10 @@ function refuseRoom(
   { cost, growthBytes, growthParts }: PreparedRider<JobsOutcome>,
 ): Refused | undefined {
   const { state, scope, quotas } = context;
-  const { items, step } = command;
+  const { items, step, calls } = command;
   const finishing = { isFinishing: true, rank: rankOf(state.feature(Jobs), job) };
   const linkBytes = linkBytesOf(context, command);
-  const dataBytes = items.length * LISTED_BYTES + utf8Size(step!.state ?? '');
+  const dataBytes = items.length * LISTED_BYTES + utf8Size(step?.state ?? '') + bytesOfWrite(calls);
   return (
     admitCost(context, {
       bytes: cost.bytes + linkBytes + dataBytes,
@@ -168,7 +221,7 @@ function suspend(
 }
 
 /** Ends the job's delivery. In an ordered group that ends the lease, whose other messages are delivered again. */
-function giveBack(context: PlanContext, group: GroupState, place: JobPlace): void {
+export function giveBack(context: PlanContext, { group, place }: Delivery): void {
   const { state } = context;
   const at = { group, row: retainedRow(state, place) };
   if (group.isPopMode) return void stopAtHeld(context, at, place.offset);

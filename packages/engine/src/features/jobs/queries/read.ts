@@ -5,7 +5,6 @@ import {
   BrokerError,
   isGranted,
   JOB_STATES,
-  jobTransactionId,
   storedMessageAt,
 } from '@queen-ts/protocol';
 import type { Id128, SealedPayload } from '@queen-ts/protocol';
@@ -16,7 +15,7 @@ import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
 import { awaitedBy, dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
-import { heldMessage } from '../submit/message.ts';
+import { heldMessage, transactionIdOf } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
   JOB_FLAG,
@@ -25,7 +24,10 @@ import {
   hasFlag,
   hasMessageRow,
   isHeldJob,
+  isCancelling,
+  isDurable,
   isPending,
+  isPipeline,
   isResultLost,
   isSuspended,
 } from '../records/record.ts';
@@ -51,7 +53,7 @@ export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
 export interface JobView {
   readonly job: Job;
   readonly dependsOn: readonly string[] | undefined;
-  readonly waitingFor: 'delay' | 'dependencies' | 'children' | 'result' | undefined;
+  readonly waitingFor: 'delay' | 'dependencies' | 'children' | 'step' | 'result' | undefined;
   readonly resultLost: true | undefined;
   /** Whether it is `running`, and no worker holds it any more. */
   readonly leaseExpired: true | undefined;
@@ -62,6 +64,17 @@ export interface JobView {
   readonly failedWith: 'dependency' | 'child' | undefined;
   /** Whether it has failed, and other jobs have failed with it. */
   readonly hasDependents: true | undefined;
+  /** Whether it is open and its code has been told of a cancellation, and whether its deadline has cancelled it. */
+  readonly cancelRequested: true | undefined;
+  readonly deadlinePassed: true | undefined;
+  /** Whether it has failed, and has run later steps than the one that it has failed with. */
+  readonly compensated: true | undefined;
+  /** The steps that it has ended as a pipeline. */
+  readonly step: number;
+  /** The step of its parent that has submitted it, if that is a pipeline. */
+  readonly parentStep: number | undefined;
+  /** A delivery that has ended a step, or that was suspended, belongs to the same attempt as the next one. */
+  readonly attempts: number;
   readonly sizeBytes: number;
 }
 
@@ -81,7 +94,9 @@ export function withPageReads<T>(view: EngineView, lookUp: () => T): T {
 export function viewOfJob(view: EngineView, job: Job): JobView {
   const jobs = view.state.feature(Jobs);
   const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
-  const children = job.step === 0 ? undefined : withPageReads(view, () => countChildren(view, job));
+  const children = isPipeline(job)
+    ? withPageReads(view, () => countChildren(view, job))
+    : undefined;
   const listed = (dependsOn?.length ?? 0) + (children?.['total'] ?? 0);
   const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * listed;
   view.keep(sizeBytes - JOB_BYTES);
@@ -98,13 +113,20 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     children,
     failedWith: hasFailedWithOther(job) ? (job.step > 0 ? 'child' : 'dependency') : undefined,
     hasDependents: hasDependents || undefined,
+    cancelRequested: isCancelling(job) || undefined,
+    deadlinePassed: hasFlag(job, JOB_FLAG.OVERDUE) || undefined,
+    compensated: (job.state === 'failed' && hasFlag(job, JOB_FLAG.COMPENSATED)) || undefined,
+    parentStep: hasFlag(job, JOB_FLAG.CALLED) ? undefined : job.parentStep,
+    step: isPipeline(job) ? job.step : 0,
+    attempts: Math.max(job.attempts - job.step + Number(isDurable(job)), Math.min(job.step, 1)),
     sizeBytes,
   };
 }
 
 function waitOf(job: Job): JobView['waitingFor'] {
   if (isHeldJob(job)) return job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
-  return isSuspended(job) ? 'children' : awaitsResult(job) ? 'result' : undefined;
+  if (isSuspended(job)) return isDurable(job) ? 'step' : 'children';
+  return awaitsResult(job) ? 'result' : undefined;
 }
 
 function countChildren(view: EngineView, job: Job): Record<string, number> {
@@ -198,7 +220,7 @@ export function* readJob(
 
 function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefined {
   if (hasMessageRow(job)) {
-    const { id, queue, partition, group } = job;
+    const { id, queue, partition } = job;
     const { headers, payload } = heldMessage(state, job);
     return {
       headers,
@@ -206,7 +228,7 @@ function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefin
       id,
       queue,
       partition,
-      transactionId: jobTransactionId(id, group),
+      transactionId: transactionIdOf(job),
       isEncrypted: hasFlag(job, JOB_FLAG.SEALED),
       isMinted: false,
     };

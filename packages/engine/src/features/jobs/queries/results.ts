@@ -6,7 +6,14 @@ import type { EngineView, Read } from '../../../state/view.ts';
 import { mayUseJob } from '../access.ts';
 import { awaitedBy, dependenciesOf } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
-import { JOB_FLAG, hasFlag, isPending, isResultLost } from '../records/record.ts';
+import {
+  JOB_FLAG,
+  hasFlag,
+  isDurable,
+  isPending,
+  isPipeline,
+  isResultLost,
+} from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { JOB_PAGE_BYTES, JOB_READ_UNITS, requireJob, withPageReads } from './read.ts';
@@ -43,10 +50,13 @@ export function* readDependencies(
   step?: number,
 ): Read<Results> {
   const owner = requireJob(view, id);
+  if (step && isDurable(owner))
+    throw new BrokerError('bad_request', 'this job has durable steps: read its history instead');
   if (step && step !== owner.step)
     throw new BrokerError('job_not_held', `the job is at step ${owner.step}, not at step ${step}`);
-  const isParent = (step ?? (hasFlag(owner, JOB_FLAG.DEPENDENT) ? 0 : owner.step)) > 0;
-  const isTolerant = hasFlag(owner, JOB_FLAG.TOLERANT) && (isParent || owner.step === 0);
+  const isParent =
+    (step ?? (hasFlag(owner, JOB_FLAG.DEPENDENT) ? 0 : Number(isPipeline(owner)))) > 0;
+  const isTolerant = hasFlag(owner, JOB_FLAG.TOLERANT) && (isParent || !isPipeline(owner));
   // The submitter of a follow-up has not named the job before it.
   const named = isTolerant || isParent ? [] : dependenciesOf(view.state, owner);
   const list = (isParent ? awaitedBy(view.state, owner) : (named ?? [])).slice(from);

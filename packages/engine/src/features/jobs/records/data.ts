@@ -4,6 +4,7 @@
 import { ByteReader, ByteWriter, CodecError, cloneBytes } from '@queen-ts/base';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
+import { loggedSizeOf } from '../history/history.ts';
 import { ADDRESS, DATA_FIELDS, SEALED } from './record.ts';
 import type { Job } from './record.ts';
 
@@ -59,7 +60,11 @@ export function addressOf(stored: Uint8Array | undefined): DataAddress | undefin
 /** The bytes that a row keeps or points to. The result is valid until the next read or write. */
 export function loadData(state: State, stored: Uint8Array): Uint8Array {
   const address = addressOf(stored);
-  if (address === undefined) return stored;
+  return address === undefined ? stored : dataAt(state, address);
+}
+
+/** The result is valid until the next read or write. */
+export function dataAt(state: State, address: DataAddress): Uint8Array {
   const { entryIndex: index, blockStart: from, blockSize } = address;
   const bytes = state.payload.payload({ index, from, toExclusive: from + blockSize });
   if (bytes.length === blockSize) return bytes;
@@ -92,9 +97,10 @@ export function inlineBytes({ progress, result, error, extra }: Job): number {
   );
 }
 
-/** What they take in the log. */
-export function loggedBytes({ progress, result, error, extra }: Job): number {
-  return sizeInLog(progress) + sizeInLog(result) + sizeInLog(error) + sizeInLog(extra);
+/** What they and its history take in the log. */
+export function loggedBytes({ progress, result, error, extra, history }: Job): number {
+  const bytes = sizeInLog(progress) + sizeInLog(result) + sizeInLog(error) + sizeInLog(extra);
+  return bytes + loggedSizeOf(history);
 }
 
 export function sizeInLog(stored: Uint8Array | undefined): number {

@@ -2,6 +2,7 @@ import { forAll } from '@queen-ts/base/testing/generators';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { JOB } from '../../testing/rows.ts';
+import { NO_HISTORY } from '../history/history.ts';
 import { decodeChange, encodeChange } from './delta.ts';
 import { encodeJob, newJob } from './record.ts';
 
@@ -27,6 +28,7 @@ const FIXED = new Set([
 
 function otherValue(name: string) {
   if (name === 'state') return 'failed';
+  if (name === 'history') return { ...NO_HISTORY, length: 1, tail: Uint8Array.of(49) };
   if (name === 'places') return [place(1), place(3), place(4)];
   if (['progress', 'result', 'error', 'extra'].includes(name)) return Uint8Array.of(49);
   if (name.endsWith('Us')) return submittedUs + 7;

@@ -3,6 +3,7 @@
 
 import { ByteReader, ByteWriter, assert } from '@queen-ts/base';
 import { JOB_STATES } from '@queen-ts/protocol';
+import { readHistory, writeHistory } from '../history/history.ts';
 import { decodeJob, readData, readPlaces, sharedPlaces, writeData, writePlaces } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 
@@ -41,6 +42,11 @@ class FieldWriter {
     const kept = sharedPlaces(old, now);
     this.out.varint(kept);
     writePlaces(this.out, now.slice(kept));
+  }
+
+  /** It comes last, so none follows for a job that has lost its history. */
+  history(old: Job['history'], now: Job['history']): void {
+    if (this.#takes(old !== now) && now !== undefined) writeHistory(this.out, now);
   }
 
   #takes(isChanged: boolean): boolean {
@@ -102,6 +108,8 @@ function writeFields(old: Job, job: Job): void {
   fields.number(old.acker, job.acker);
   fields.number(old.step, job.step);
   fields.text(old.group, job.group);
+  fields.number(old.endByUs, job.endByUs, baseUs);
+  fields.history(old.history, job.history);
   fields.out.view.setUint32(maskAt, fields.mask, true);
 }
 
@@ -175,7 +183,11 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
     parent: old.parent,
     parentStep: old.parentStep,
     alias: old.alias,
+    endByUs: 0,
+    history: old.history,
   };
   if (isChanged()) job.group = reader.string() || undefined;
+  job.endByUs = time(old.endByUs);
+  if (isChanged()) job.history = reader.remaining > 0 ? readHistory(reader) : undefined;
   return job;
 }

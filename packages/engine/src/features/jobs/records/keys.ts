@@ -59,6 +59,8 @@ export const SIDE = {
   RETRY: 'y',
   /** A job that was retried with its dependents, and one whose dependents are yet to be opened again. */
   REPAIR: 'z',
+  /** The hash of a job's serial and of the id of an event that it has got. */
+  EVENT: 'v',
 } as const;
 
 /** The side rows whose value may be an address in the log. */

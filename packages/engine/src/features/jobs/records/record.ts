@@ -3,6 +3,8 @@
 import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import type { Id128, CommandOf, JobState } from '@queen-ts/protocol';
+import { readHistory, writeHistory } from '../history/history.ts';
+import type { History } from '../history/history.ts';
 
 /** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
 export interface JobPlace {
@@ -46,6 +48,18 @@ export const JOB_FLAG = {
   REPAIRS: 1_048_576,
   /** A list or a link may name it by its serial. From cluster version 8. */
   NAMED: 16_777_216,
+  /** Its steps are entries of its history. This and the later flags are from cluster version 8. */
+  DURABLE: 2 ** 25,
+  /** A durable job has called it, and gets its failure in place of a dead letter. */
+  CALLED: 2 ** 26,
+  /** Its history has a cancellation, so its next completion cancels it. */
+  CANCELLING: 2 ** 27,
+  /** Its deadline has caused that cancellation, or the job's end. */
+  OVERDUE: 2 ** 28,
+  /** It has run steps after the one that it has failed with, so it must not be retried. */
+  COMPENSATED: 2 ** 29,
+  /** It was cancelled by force, and so are its descendants. */
+  FORCED: 2 ** 30,
 } as const;
 
 /** Four bits of the flags are the job's priority. */
@@ -108,19 +122,24 @@ export interface Job {
   readonly acker: number | undefined;
   /** A hash of the subject and grants of its submitter. It is 0 if those had no limits, or before cluster version 7. */
   readonly submitter: number;
-  /** How many steps it has ended by waiting for children. */
+  /** How many steps it has ended by waiting for children. For a durable job, 1 plus the number of its suspensions. */
   readonly step: number;
   /** The serial of the job that has submitted it as a child, or 0, and the step in which it has. */
   readonly parent: number;
   readonly parentStep: number;
   /** The numbers of the `ALIAS` row for the transaction id of its own submit. From cluster version 8. */
   readonly alias: readonly [number, number] | undefined;
+  /** Its deadline, and its steps and events. Both are from cluster version 8. */
+  readonly endByUs: number;
+  readonly history: History | undefined;
 }
 
 /** A record that is being built. */
 export type JobDraft = { -readonly [Name in keyof Job]: Job[Name] };
 
 type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
+
+const NO_ALIAS = [0, 0] as const;
 
 /** Planning is synchronous, so all engines of a thread can share this. */
 const WRITER = new ByteWriter({ capacity: 1024 });
@@ -165,6 +184,8 @@ export function newJob(
     parent: 0,
     parentStep: 0,
     alias: undefined,
+    endByUs: 0,
+    history: undefined,
   };
 }
 
@@ -178,7 +199,8 @@ export function isPlain(job: Job): boolean {
   const { places } = job;
   return (
     isOpenState(job.state) &&
-    (job.flags & ~PLAIN_FLAGS) + job.letter + job.blockers === 0 &&
+    (job.flags & ~PLAIN_FLAGS) + job.letter + job.blockers + job.endByUs === 0 &&
+    job.history === undefined &&
     !isNamed(job) &&
     places.length === 1 &&
     places[0]!.partition !== 0 &&
@@ -220,7 +242,28 @@ export function hasMessageRow(job: Job | undefined): boolean {
   return job?.places[0]?.partition === 0;
 }
 
-/** Whether it waits for its children. */
+/** Whether its steps are entries of its history. */
+export function isDurable(job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.DURABLE);
+}
+
+/** Whether it has ended a step by waiting for children, and so has a `CHILDREN` row. */
+export function isPipeline(job: Job): boolean {
+  return job.step > 0 && !isDurable(job);
+}
+
+/** Whether it is open, and its code has been told of a cancellation. */
+export function isCancelling(job: Job | undefined): boolean {
+  return isOpenState(job?.state) && hasFlag(job!, JOB_FLAG.CANCELLING);
+}
+
+/** When its deadline cancels it, or Infinity. */
+export function overdueUs(job: Job): number {
+  const isLimited = job.endByUs > 0 && isOpenState(job.state);
+  return isLimited && !hasFlag(job, JOB_FLAG.CANCELLING) ? job.endByUs : Infinity;
+}
+
+/** Whether it waits for its children, or for its history to grow. */
 export function isSuspended(job: Job | undefined): boolean {
   return job !== undefined && hasFlag(job, JOB_FLAG.SUSPENDED);
 }
@@ -325,7 +368,8 @@ export function hasText(record: ByteReader, position: number, text: string): boo
 
 /** The result is valid until the next call. */
 export function encodeJob(job: Job): Uint8Array {
-  const { submittedUs, rowBytes = 0, acker = 0, submitter, step, parent, alias } = job;
+  const { submittedUs, rowBytes = 0, acker = 0, submitter, step, parent, endByUs, history } = job;
+  const alias = job.alias ?? (endByUs > 0 || history !== undefined ? NO_ALIAS : undefined);
   const out = WRITER;
   out.clear();
   out.u8(JOB_STATES.indexOf(job.state));
@@ -365,6 +409,8 @@ export function encodeJob(job: Job): Uint8Array {
     out.varint(job.parentStep);
   }
   if (alias !== undefined) for (const it of alias) out.varint(it);
+  if (endByUs > 0 || history !== undefined) writeTime(out, endByUs, submittedUs);
+  if (history !== undefined) writeHistory(out, history);
   return out.written();
 }
 
@@ -411,8 +457,15 @@ export function readJob(serial: number, reader: ByteReader): Job {
     step: readOptional(reader) ?? 0,
     parent: serial - (readOptional(reader) ?? serial),
     parentStep: readOptional(reader) ?? 0,
-    alias: reader.remaining > 0 ? [reader.varint(), reader.varint()] : undefined,
+    alias: reader.remaining > 0 ? readAlias(reader) : undefined,
+    endByUs: reader.remaining > 0 ? readTime(reader, submittedUs) : 0,
+    history: reader.remaining > 0 ? readHistory(reader) : undefined,
   };
+}
+
+function readAlias(reader: ByteReader): Job['alias'] {
+  const alias = [reader.varint(), reader.varint()] as const;
+  return alias[0] + alias[1] === 0 ? undefined : alias;
 }
 
 function readOptional(reader: ByteReader): number | undefined {

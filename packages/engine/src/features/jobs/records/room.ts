@@ -41,7 +41,7 @@ export function refuseResults(
 }
 
 /** Takes room for more data. It goes to the log, so only a quota limits that. */
-function refuseMore(context: PlanContext, job: Job, bytes: number): Refused | undefined {
+export function refuseMore(context: PlanContext, job: Job, bytes: number): Refused | undefined {
   if (bytes <= 0) return undefined;
   // A sweep has no caller.
   return context.within({ access: { tenant: job.tenant } }, () => {

@@ -26,8 +26,13 @@ function isSecret(state: State, tenant: string, command: Command): boolean {
     return isSecretAck(state, tenant, command);
   if (command.kind === 'changeJob')
     return command.action !== 'cancel' && (isSecretId(state, tenant, command.id) ?? true);
-  if (command.kind === 'jobs')
-    return command.step !== undefined && (isSecretId(state, tenant, command.step.id) ?? true);
+  if (command.kind === 'jobEvent') return isSecretId(state, tenant, command.id) ?? true;
+  if (command.kind === 'jobHistories')
+    return command.writes.some(({ id }) => isSecretId(state, tenant, id) ?? true);
+  if (command.kind === 'jobs') {
+    const parent = command.step ?? command.calls;
+    return parent !== undefined && (isSecretId(state, tenant, parent.id) ?? true);
+  }
   if (command.kind === 'streamCycle' || command.kind === 'trace') {
     if (command.partition === undefined) return false;
     const row = state.partitions.numbers.get(command.partition);

@@ -39,6 +39,29 @@ export function sealSecret(
   return isSecretJob(state, job) ? cipherOf(job.tenant).seal(plain, bindingOf(job, name)) : plain;
 }
 
+/** The stored form of the entry at a position of a job's history. `isSecret` says that it comes from an encrypted job. */
+export function sealEntry(
+  state: State,
+  job: Job,
+  position: number,
+  json: Uint8Array,
+  isSecret = false,
+): Uint8Array {
+  const { cipherOf } = state.feature(Routes);
+  if (cipherOf === undefined || !(isSecret || isSecretJob(state, job))) return json;
+  return cipherOf(job.tenant).seal(json, bindingOf(job, position));
+}
+
+/** The JSON of such an entry. Throws `encryption_key_mismatch`. */
+export function openEntry(
+  id: string,
+  position: number,
+  stored: Uint8Array,
+  opener: PayloadOpener,
+): Uint8Array {
+  return stored[0] === SEALED ? opener.open(stored, bindingOf({ id }, position)) : stored;
+}
+
 /** A payload, sealed for another transaction id in its partition. Undefined if this node lacks the key. */
 export function sealAgain(
   state: State,
@@ -94,6 +117,6 @@ export function openJobError(job: Job, opener: PayloadOpener): ErrorText | undef
   return json === undefined ? undefined : splitStack(JSON.parse(json) as string);
 }
 
-function bindingOf({ id }: Job, name: Secret): Uint8Array {
+function bindingOf({ id }: Pick<Job, 'id'>, name: Secret | number): Uint8Array {
   return encodeUtf8(`${BINDING}${name}:${id}`);
 }

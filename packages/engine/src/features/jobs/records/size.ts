@@ -2,6 +2,7 @@
 
 import { utf8Size } from '@queen-ts/base';
 import { JOB_STATES } from '@queen-ts/protocol';
+import { memorySizeOf } from '../history/history.ts';
 import { isOpenState, tenantText } from './record.ts';
 import type { Job } from './record.ts';
 import { INLINE_BYTES_MAX, inlineBytes } from './data.ts';
@@ -36,11 +37,12 @@ export function promisedBytesOf(tally: { readonly counts: readonly number[] } | 
   return tally ? (tally.counts[WAITING]! + tally.counts[RUNNING]!) * SHORT_RESULT_BYTES : 0;
 }
 
-/** What the row of an open job keeps of a worker's error and progress. */
+/** What the row of an open job keeps of a worker's error and progress, and of its history. */
 export function reportedBytes(job: Job | undefined): number {
   if (job === undefined || !isOpenState(job.state)) return 0;
-  const { error, progress } = job;
+  const { error, progress, history } = job;
   return (
+    memorySizeOf(history) +
     Math.min(error?.length ?? 0, INLINE_BYTES_MAX) +
     Math.min(progress?.length ?? 0, INLINE_BYTES_MAX)
   );
@@ -56,7 +58,8 @@ export function memoryBytes(job: Job): number {
     utf8Size(partition) +
     utf8Size(group) +
     utf8Size(key);
-  return ROW_BYTES + texts + job.places.length * PLACE_BYTES + inlineBytes(job);
+  const dataBytes = inlineBytes(job) + memorySizeOf(job.history);
+  return ROW_BYTES + texts + job.places.length * PLACE_BYTES + dataBytes;
 }
 
 /** About what its indexes, its links and the room for its result take. */

@@ -14,6 +14,7 @@ import { addTo } from '../../../tables/sums.ts';
 import { KvState } from '../../kv/state.ts';
 import { SkippedPlaces } from '../cancellation/skipped-places.ts';
 import { JobArchive } from '../archive/state.ts';
+import { chunksOf, releasedSize } from '../history/history.ts';
 import { rowsIn } from './checkpoint.ts';
 import { addressOf, loggedBytes, sizeInLog } from './data.ts';
 import type { DataAddress } from './data.ts';
@@ -38,6 +39,7 @@ import {
   encodeJob,
   hasFlag,
   hasMessageRow,
+  isCancelling,
   isPending,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
@@ -78,6 +80,8 @@ export class Jobs {
   loggedCount = 0;
   /** What workers have added to open jobs whatever the budget: `RETRY_DELAY` rows, and {@link reportedBytes}. */
   unrefusedBytes = 0;
+  /** The open jobs whose completion cancels them. */
+  cancellingCount = 0;
   lastSerial = 0;
   /** The size of the records with a version, for the digest. Others may be longer after a checkpoint. */
   versionedBytes = 0;
@@ -186,7 +190,7 @@ export class Jobs {
       ...DATA_FIELDS.map((it) => job[it]),
       ...this.#sideRowsOf(job).map((it) => it.value),
     ];
-    return stored.flatMap((it) => addressOf(it) ?? []);
+    return [...stored.flatMap((it) => addressOf(it) ?? []), ...chunksOf(job.history)];
   }
 
   applyChange({ bytes }: EffectOf<'jobChange'>): void {
@@ -344,6 +348,9 @@ export class Jobs {
     if (oldBytes > 0)
       for (const it of DATA_FIELDS)
         if (old![it] !== job?.[it]) this.#state.releaseRecord(sizeInLog(old![it]));
+    const released = releasedSize(old?.history, job?.history);
+    if (released > 0) this.#state.releaseRecord(released);
+    this.cancellingCount += Number(isCancelling(job)) - Number(isCancelling(old));
     const growth =
       rowBytes === undefined
         ? this.#budget.usedBytes - bytesBefore

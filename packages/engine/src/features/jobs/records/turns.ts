@@ -7,11 +7,11 @@ import type { State } from '../../../state/state.ts';
 import { OrderedTable } from '../../../tables/ordered-table.ts';
 import { prefixRange, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
 import { hashOfNames, lastNumber, numbersKey, WIDE } from './keys.ts';
-import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isSuspended } from './record.ts';
+import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isSuspended, overdueUs } from './record.ts';
 import type { Job } from './record.ts';
 
 export class JobTurns {
-  /** By serial: the held jobs that will become due, the jobs that await their result, and the parents that go on. */
+  /** By serial: the held jobs that will become due, the jobs that await their result or have a deadline, and the parents that go on. */
   readonly due = new TurnIndex();
   /** The `PARKED` jobs that this leader has found no room for. */
   readonly blocked = new WaitingLines(WIDE);
@@ -72,7 +72,7 @@ export class JobTurns {
 }
 
 function isUrgent(job: Job): boolean {
-  return isHeldJob(job) || awaitsResult(job) || isSuspended(job);
+  return isHeldJob(job) || awaitsResult(job) || isSuspended(job) || overdueUs(job) < Infinity;
 }
 
 function isParked(job: Job): boolean {

@@ -9,6 +9,7 @@ import { WORK, chargeWork } from '../../../state/work.ts';
 import { KvState } from '../../kv/state.ts';
 import type { FoundInArchive } from '../archive/state.ts';
 import { addSerial, vacate } from '../archive/pages.ts';
+import { copiedHistory } from '../history/chunks.ts';
 import { dataBytes, loadData, storeData, withLoadedData, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
 import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
@@ -20,12 +21,15 @@ import {
   hasFailedWithOther,
   hasFlag,
   hasMessageRow,
+  isCancelling,
+  isDurable,
   isNamed,
   isOpenState,
   isPending,
   isSuspended,
   isWithheld,
   jobExpiryUs,
+  overdueUs,
 } from './record.ts';
 import type { Job, JobDraft } from './record.ts';
 import { fitProgress, fitResult } from './room.ts';
@@ -45,6 +49,8 @@ export const RESULT_GRACE_US = 2_000_000;
 /** When a parent that was retried or routed is checked for a deadlock, unless a child has ended by then. */
 const REVIEW_US = 5_000_000;
 
+const OVERDUE = 'its deadline has passed';
+
 /** The flags of a job that lacks its result. */
 const WITHOUT_RESULT = JOB_FLAG.BARE | JOB_FLAG.RESULT_DUE;
 
@@ -63,10 +69,15 @@ export function hasArchive({ clusterVersion }: State): boolean {
 }
 
 function deadlineOf(job: Job): number {
+  return Math.min(overdueUs(job), deadlineOfPhase(job));
+}
+
+function deadlineOfPhase(job: Job): number {
   switch (phaseOf(job)) {
     case 'held':
       return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
     case 'suspended':
+      if (isDurable(job)) return job.history!.wakeMs * 1000 || Infinity;
       if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
       return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1
         ? job.updatedUs + REVIEW_US
@@ -106,7 +117,7 @@ export function storeJob<J extends Job | undefined>(
       writeJob(context, undefined, unarchived(context, archived, old!, wanted), deadlineUs)
     : writeJob(context, old, wanted, deadlineUs);
   if (archived) vacate(context, archived.page, [archived.slot]);
-  if (old !== undefined && jobs.side.count > 0) updateSideRows(context, old, job);
+  if (old !== undefined && jobs.side.count + old.step > 0) updateSideRows(context, old, job);
   return job as J;
 }
 
@@ -120,7 +131,10 @@ function writeJob(
   const job = wanted && withStoredData(context, old, wanted);
   const row = job && encodeJob(job);
   chargeWork(state, JOB_WORK + (row?.length ?? 0) * WORK.BYTE);
-  const change = { old, job, dueUs: deadlineUs === Infinity ? undefined : deadlineUs, row };
+  // A job that is put off is still cancelled in time. One that is overdue already may be put off.
+  const limitUs = job && job.endByUs > state.nowUs ? overdueUs(job) : Infinity;
+  const dueUs = Math.min(deadlineUs ?? Infinity, limitUs);
+  const change = { old, job, dueUs: dueUs === Infinity ? undefined : dueUs, row };
   state.feature(Jobs).planned = change;
   if (old && row) context.noteCopy(row.length);
   context.emit({ kind: 'jobChange', bytes: encodeChange(change) });
@@ -148,7 +162,12 @@ function unarchived(context: PlanContext, archived: FoundInArchive, old: Job, wa
     const key = sideKey(tenant, SIDE.FORMER, serial, queue, partition, offset);
     if (side.get(key) !== undefined) setSide(context, key);
   }
-  return { ...withLoadedData(state, wanted), flags: wanted.flags | JOB_FLAG.NAMED };
+  const history = copiedHistory(context, wanted.history, serial);
+  return {
+    ...withLoadedData(state, wanted),
+    history,
+    flags: wanted.flags | JOB_FLAG.NAMED,
+  };
 }
 
 /** The serial of a job that a list is about to name, or 0. From now on `Jobs.get` finds the job wherever it is. */
@@ -182,12 +201,15 @@ function updateSideRows(context: PlanContext, old: Job, job: Job | undefined): v
 function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): void {
   const { serial, tenant } = old;
   const { nowUs } = context.state;
-  if (job === undefined) setSide(context, sideKey(tenant, SIDE.CHILDREN, serial));
+  if (job === undefined && !isDurable(old))
+    setSide(context, sideKey(tenant, SIDE.CHILDREN, serial));
   for (const { queue, partition, offset } of isSuspended(old) && !isSuspended(job)
     ? old.places
     : [])
     setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
-  if (job ? job.state !== old.state && isAbandoned(job.state) : isOpenState(old.state))
+  const leavesChildren = (end: JobState): boolean =>
+    isAbandoned(end) || (end === 'completed' && Boolean(old.history?.openChildren));
+  if (job ? job.state !== old.state && leavesChildren(job.state) : isOpenState(old.state))
     cancelDescendantsLater(context, old);
 }
 
@@ -196,9 +218,30 @@ export function isAbandoned(state: JobState | undefined): boolean {
   return state !== undefined && !['waiting', 'running', 'completed', 'failed'].includes(state);
 }
 
-/** Schedules the cancellation of a job's open descendants. */
-export function cancelDescendantsLater(context: PlanContext, { tenant, serial }: Job): void {
-  setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(BEYOND), context.state.nowUs);
+/** Schedules the cancellation of a job's open children, up to the serial `last`, and so of their descendants. */
+export function cancelDescendantsLater(
+  context: PlanContext,
+  { tenant, serial }: Job,
+  last = BEYOND,
+): void {
+  setSide(context, sideKey(tenant, SIDE.ABORT, serial), numbersKey(last), context.state.nowUs);
+}
+
+/** Ends an open job as cancelled. It may have any number of former places, so one row stands for those. It moves no cursor. */
+export function storeCancelled(
+  context: PlanContext,
+  old: Job,
+  change: Partial<Job> = { error: undefined },
+  deadlineUs?: number,
+): Job {
+  const { state } = context;
+  const cause = hasFlag({ ...old, ...change }, JOB_FLAG.OVERDUE) && { error: plainError(OVERDUE) };
+  const wanted = changedJob(state, old, { ...change, ...cause, state: 'cancelled' });
+  const job = storeJob(context, old, wanted, deadlineUs);
+  const { tenant, serial, group = '' } = job;
+  if (state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, serial) !== undefined)
+    setSide(context, sideKey(tenant, SIDE.CANCELLATION, serial), encodeUtf8(group), state.nowUs);
+  return job;
 }
 
 /** Writes a side row, or without a value removes it. */
@@ -267,6 +310,7 @@ export function endJob(context: PlanContext, job: Job, state: JobState, cause: s
     progress: undefined,
     result: undefined,
     extra: undefined,
+    history: undefined,
     key: undefined,
     places: isWithheld(job) ? job.places : [],
     letter: 0,
@@ -286,6 +330,7 @@ export function completeJob(
   report?: JobReport | null,
   acked?: Acked,
 ): void {
+  if (isCancelling(job)) return void storeCancelled(context, job);
   const change = completionOf(context, job, report);
   if (change.result !== undefined) return void updateJob(context, job, change);
   const isKvWorker = hasFlag(job, JOB_FLAG.KV_WORKER);

@@ -83,7 +83,7 @@ export function prepareJobs(
       return {
         kind: 'refused',
         code,
-        message: `${command.step ? 'children' : 'jobs'}[${position}]: ${message}`,
+        message: `${(command.step ?? command.calls) ? 'children' : 'jobs'}[${position}]: ${message}`,
       };
     refused.push({ position, code, error: message });
   }
@@ -149,11 +149,11 @@ class Admission {
 
   constructor(
     context: PlanContext,
-    { producerSub, step, items }: JobsCommand,
+    { producerSub, step, calls, items }: JobsCommand,
     transaction?: TransactionCommand,
   ) {
     this.submitter = new Submitter(context.scope);
-    this.isAtomic = (transaction ?? step) !== undefined;
+    this.isAtomic = (transaction ?? step ?? calls) !== undefined;
     this.#transaction = transaction;
     this.#pushedIds = jobIdsOfPush(transaction?.push);
     this.#context = context;

@@ -13,7 +13,8 @@ import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { storeJob, updateJob } from '../records/write.ts';
-import { envelopeOfJob, holdMessage } from './message.ts';
+import { endByUsOf } from './deadline.ts';
+import { envelopeOfJob, holdMessage, isReopenedChild } from './message.ts';
 import type { Submitter } from './names.ts';
 
 /** `merged` has got the item's message in place of its own. Or else the item becomes a job that runs `after` another. */
@@ -40,6 +41,7 @@ export function followUp(
   const job = newest.find(
     (it) =>
       isHeldJob(it) &&
+      !isReopenedChild(it) &&
       (hasFlag(it, JOB_FLAG.TOLERANT) || !hasFlag(it, JOB_FLAG.DEPENDENT)) &&
       // Another priority gives an item without a partition another one.
       (it.partition === item.partition ||
@@ -69,8 +71,10 @@ export function followUp(
   const { nowUs, clusterVersion } = context.state;
   const isDelayed = item.delayUs > 0 || job.dueUs > nowUs;
   if (isDelayed && clusterVersion >= versionOfCapability('followUpDelays')) {
-    const dueUs = item.delayUs && nowUs + item.delayUs;
-    return { merged: updateJob(context, job, { flags: flags & ~JOB_FLAG.PARKED, dueUs }) };
+    const latestUs = Math.max(nowUs, job.submittedUs + (item.delayUsMax ?? Infinity));
+    const dueUs = item.delayUs && Math.min(nowUs + item.delayUs, latestUs);
+    const endByUs = endByUsOf(context.scope.queueNamed(job.queue), dueUs || nowUs);
+    return { merged: updateJob(context, job, { flags: flags & ~JOB_FLAG.PARKED, dueUs, endByUs }) };
   }
   if (flags === job.flags) return { merged: job };
   const deadlineUs = context.state.feature(Jobs).deadlineOf(job);

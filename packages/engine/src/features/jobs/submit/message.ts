@@ -44,12 +44,19 @@ export function envelopeOfJob(item: JobItem, producerSub: string | null): Envelo
   return { ...item, producerSub, isSealed: item.sealing === SEALING.SEALED };
 }
 
+/** Whether its parent has called it again after its failure. */
+export function isReopenedChild(job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.CALLED) && hasFlag(job, JOB_FLAG.REPLAYED);
+}
+
+/** The transaction id of a job's message. A child that runs again needs another, because its partition remembers the last. */
+export function transactionIdOf(job: Job): string {
+  return jobTransactionId(job.id, isReopenedChild(job) ? String(job.dueUs) : job.group);
+}
+
 /** A job's message on its way. */
-export function outgoingJob(
-  { id, queue, group }: Pick<Job, 'id' | 'queue' | 'group'>,
-  envelope: Envelope,
-): Outgoing {
-  return { queue, txn: jobTransactionId(id, group), envelope };
+export function outgoingJob(job: Job, envelope: Envelope): Outgoing {
+  return { queue: job.queue, txn: transactionIdOf(job), envelope };
 }
 
 /** The refusal of an id whose record is gone. It may be a late repeat of a submit, so its job must not run again. */
@@ -65,7 +72,8 @@ export function refuseRememberedId(
   id: string,
 ): ItemError | undefined {
   const empty = envelopeOfJob({ ...item, headers: NO_BYTES, payload: NO_BYTES }, null);
-  const push = pushOfEnvelopes(context, [outgoingJob({ ...item, id }, empty)], ZERO_ID);
+  const outgoing = { queue: item.queue, txn: jobTransactionId(id, item.group), envelope: empty };
+  const push = pushOfEnvelopes(context, [outgoing], ZERO_ID);
   return checkPush(context, push)?.reason === 'duplicate' ? idRemembered(id) : undefined;
 }
 

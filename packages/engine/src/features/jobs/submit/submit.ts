@@ -10,6 +10,7 @@ import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { withDependencies } from '../dependencies/links.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
+import { endByUsOf } from './deadline.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
 import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } from './message.ts';
 import { JOB_FLAG, flagsWithPriority, isOpenState, newJob } from '../records/record.ts';
@@ -67,7 +68,8 @@ export class Submission {
     this.#submitter = submitter;
     this.#missing = missing;
     this.#catchUp = new CatchUp(context);
-    this.#parent = command.step && this.#jobs.find(context.scope.tenant, command.step.id);
+    const parent = command.step ?? command.calls;
+    this.#parent = parent && this.#jobs.find(context.scope.tenant, parent.id);
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
 
@@ -111,7 +113,12 @@ export class Submission {
       this.#submitter.flagIn(item.queue) |
       (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0) |
       (after === undefined ? 0 : JOB_FLAG.TOLERANT) |
+      (this.#command.calls === undefined ? 0 : JOB_FLAG.CALLED) |
       flagsWithPriority(0, item.priority);
+    const { jobKeepSeconds } = queue.options;
+    if (jobKeepSeconds && !item.hasOwnLifetime)
+      draft.keepSeconds = draft.ttlSeconds = jobKeepSeconds;
+    draft.endByUs = endByUsOf(queue, state.nowUs + item.delayUs);
     draft.submitter = this.#submitter.hash;
     draft.parent = this.#parent?.serial ?? 0;
     draft.parentStep = this.#parent?.step ?? 0;

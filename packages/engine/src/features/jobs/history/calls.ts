@@ -1,0 +1,121 @@
+// Plans a write whose entries call children: it submits them, or opens again those that have failed.
+
+import { concatBytes, encodeUtf8 } from '@queen-ts/base';
+import { SEALING, jobTransactionId } from '@queen-ts/protocol';
+import type { HistoryWrite, JobItem, JobsCommand, JobsOutcome, Refused } from '@queen-ts/protocol';
+import { refuseCost } from '../../../state/cost.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { leavePlaces } from '../cancellation/tombstones.ts';
+import { prepareChildren } from '../pipelines/step.ts';
+import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
+import { JOB_FLAG, hasFlag, hasMessageRow } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { sealAgain } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
+import { nameJob, setSide, updateJob } from '../records/write.ts';
+import { envelopeOfJob, holdMessage, transactionIdOf } from '../submit/message.ts';
+import { retried } from './append.ts';
+import { admitWrite, storeWrite } from './write.ts';
+
+/** The most that opening a child again writes beside its payload, its record and its history. */
+const REOPEN_BYTES = 1024;
+
+export function planCalls(
+  context: PlanContext,
+  command: JobsCommand,
+  write: HistoryWrite,
+): JobsOutcome | Refused {
+  const jobs = context.state.feature(Jobs);
+  const admitted = admitWrite(context, write);
+  if ('kind' in admitted) return admitted;
+  if ('status' in admitted)
+    return { kind: 'jobs', idBase: command.idBase, found: [], refused: [], written: admitted };
+  const { job, group } = admitted;
+  const refusal = refuseCost(context, { bytes: reopeningBytes(jobs, job, command), work: 0 });
+  const children = refusal ?? prepareChildren(context, command, job, group);
+  if (children.kind === 'refused') return children;
+  const { outcome, ids } = children.commit();
+  let linked = 0;
+  ids.forEach((id, i) => {
+    const child = jobs.get(nameJob(context, job.tenant, id))!;
+    if (mayReopen(job, child, children.items[i]!)) reopen(context, child, children.items[i]!);
+    linked += Number(link(context, job, child));
+  });
+  let next = 0;
+  const entries = write.entries.map((it) => {
+    if (it.kind !== 'call') return it;
+    const rest = encodeUtf8(`,"job":"${ids[next++]}"}`);
+    return { ...it, json: concatBytes([it.json.subarray(0, -1), rest]) };
+  });
+  const current = { ...admitted, job: jobs.inMemory(job.serial)! };
+  return { ...outcome, written: storeWrite(context, { ...write, entries }, current, linked) };
+}
+
+/** Returns false if the caller waits for this child already. The end of a finished one is told in the background too. */
+function link(context: PlanContext, { tenant, serial }: Job, child: Job): boolean {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const key = sideKey(tenant, SIDE.WAITER, child.serial, serial);
+  if (jobs.side.get(key) !== undefined) return false;
+  setSide(context, key, numbersKey());
+  if (!jobs.isPending(child.serial))
+    setSide(context, sideKey(tenant, SIDE.ENDED, child.serial), encodeUtf8(child.id), state.nowUs);
+  return true;
+}
+
+function mayReopen(caller: Job, child: Job, item: JobItem): boolean {
+  return (
+    child.state === 'failed' &&
+    child.parent === caller.serial &&
+    child.id === item.id &&
+    child.queue === item.queue &&
+    child.letter === 0 &&
+    !hasFlag(child, JOB_FLAG.COMPENSATED) &&
+    !hasMessageRow(child)
+  );
+}
+
+/** What the children that open again add to the entry, with the others. */
+function reopeningBytes(jobs: Jobs, caller: Job, { items }: JobsCommand): number {
+  let bytes = 0;
+  for (const item of items) {
+    const child = item.id === undefined ? undefined : jobs.find(caller.tenant, item.id);
+    bytes += REOPEN_BYTES + item.payload.length + item.headers.length;
+    if (child === undefined || !mayReopen(caller, child, item)) continue;
+    // An archived history is copied out of its page.
+    const isArchived = jobs.inMemory(child.serial) === undefined;
+    bytes += (isArchived ? child.history?.bytes : child.history?.chunks.length) ?? 0;
+  }
+  return bytes;
+}
+
+/** The child has no dead letter, so it gets the message of this call. It keeps its history. */
+function reopen(context: PlanContext, child: Job, item: JobItem): void {
+  const { state, scope } = context;
+  const queue = scope.queueNamed(child.queue);
+  const isSealed = item.sealing === SEALING.SEALED;
+  const flags =
+    (child.flags & ~JOB_FLAG.SEALED) | JOB_FLAG.REPLAYED | (isSealed ? JOB_FLAG.SEALED : 0);
+  const dueUs = Math.max(state.nowUs, child.dueUs + 1);
+  const transactionId = jobTransactionId(child.id, item.group);
+  const sent = { ...item, id: child.id, transactionId, isEncrypted: true, isMinted: false };
+  const payload = isSealed
+    ? sealAgain(state, child, sent, transactionIdOf({ ...child, flags, dueUs }))
+    : item.payload;
+  if (queue === undefined || payload === undefined) return;
+  leavePlaces(context, child);
+  holdMessage(
+    context,
+    child,
+    envelopeOfJob({ ...item, partition: child.partition, payload }, null),
+  );
+  updateJob(context, child, {
+    ...retried(context, child),
+    state: 'waiting',
+    flags,
+    dueUs,
+    places: [{ queue: queue.number, partition: 0, offset: child.serial }],
+    error: undefined,
+    progress: undefined,
+  });
+}

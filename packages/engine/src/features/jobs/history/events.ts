@@ -1,0 +1,70 @@
+// Appends an event to the history of a job, and remembers its id while the job may run.
+
+import { shown } from '@queen-ts/protocol';
+import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { GrowthPart } from '../../../state/state-budget.ts';
+import type { Row } from '../../../tables/page.ts';
+import { queueHolder } from '../../quotas/holders.ts';
+import { jobToChange } from '../change.ts';
+import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { isOpenState, mayRunAgain } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { Jobs } from '../records/state.ts';
+import { nameJob, setSide, updateJob } from '../records/write.ts';
+import { refuseEntries, withEntry } from './append.ts';
+import { refusePipeline } from './write.ts';
+
+/** What the row of an id takes beside its tenant. */
+const ID_BYTES = 48;
+
+/** When such a row is checked again, at the earliest. */
+const RECHECK_US = 10_000_000;
+
+/** Plans `POST /jobs/:id/events`. */
+export function planEvent(
+  context: PlanContext,
+  { id, json, eventId }: CommandOf<'jobEvent'>,
+): OutcomeFor<'jobEvent'> | Refused {
+  const { state, scope } = context;
+  const jobs = state.feature(Jobs);
+  const found = jobToChange(context, id, 'produce');
+  if ('kind' in found) return found;
+  const { tenant, serial } = found;
+  const hash = eventId !== undefined && hashOfNames(state, tenant, String(serial), eventId);
+  const key = hash && sideKey(tenant, SIDE.EVENT, ...hash).slice();
+  if (key && jobs.side.get(key) !== undefined) return { kind: 'jobEvent', state: found.state };
+  const bytes = ID_BYTES + tenant.length;
+  const parts = (): GrowthPart[] => [{ holder: queueHolder(scope, found.queue), bytes }];
+  const refusal =
+    refuseEnded(found) ??
+    refusePipeline(found) ??
+    refuseEntries(context, found, [{ json }], { steps: 1 }) ??
+    (key
+      ? context.quotas.refuseStateGrowth(context, { bytes, isFinishing: true, parts })
+      : undefined);
+  if (refusal !== undefined) return refusal;
+  if (key)
+    setSide(context, key, numbersKey(nameJob(context, tenant, id)), recheckUs(context, found));
+  const job = jobs.inMemory(serial)!;
+  updateJob(context, job, withEntry(context, job, json, { steps: 1 }));
+  return { kind: 'jobEvent', state: job.state };
+}
+
+function refuseEnded({ id, state }: Job): Refused | undefined {
+  if (isOpenState(state)) return undefined;
+  const cure = state === 'failed' ? ': retry it first' : '';
+  const message = `job ${shown(id)} has ended as ${state}, so it takes no event${cure}`;
+  return { kind: 'refused', code: 'job_ended', message };
+}
+
+/** Handles an `EVENT` row that is due. */
+export function reviewEventId(context: PlanContext, { key, value }: Row): void {
+  const job = context.state.feature(Jobs).get(lastNumber(value));
+  if (job === undefined || !(isOpenState(job.state) || mayRunAgain(job))) setSide(context, key);
+  else setSide(context, key, value, recheckUs(context, job));
+}
+
+function recheckUs({ state: { nowUs } }: PlanContext, job: Job): number {
+  return nowUs + Math.max(RECHECK_US, Math.floor((nowUs - job.submittedUs) / 2));
+}

@@ -1,0 +1,70 @@
+// Reads the entries of histories. The results are copies, and still sealed.
+
+import type { Refused } from '@queen-ts/protocol';
+import { BLOCK_READ_UNITS } from '../../../state/view.ts';
+import type { EngineView, Read } from '../../../state/view.ts';
+import { requireNewestGeneration } from '../../site/generations.ts';
+import { jobNotFound, mayUseJob, visibleJob } from '../access.ts';
+import { clockMsOf } from '../history/append.ts';
+import { NO_HISTORY, chunksOf, entriesIn } from '../history/history.ts';
+import type { Entry } from '../history/history.ts';
+import { dataAt } from '../records/data.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, withPageReads } from './read.ts';
+
+/** The entries of job `id` from position `from` on, as far as a response has room, and the `length` of its history. */
+export interface HistoryPage {
+  readonly id: string;
+  readonly from: number;
+  readonly entries: readonly Entry[];
+  readonly length: number;
+  readonly clockMs: number;
+}
+
+const DENIED: Refused = {
+  kind: 'refused',
+  code: 'scope_denied',
+  message: 'the history of a job needs a grant for "read" or "consume" on its partition',
+};
+
+/** The earlier histories may leave no room for the entries of later ones. */
+export function* readHistories(
+  view: EngineView,
+  wanted: readonly { readonly id: string; readonly from: number }[],
+): Read<(HistoryPage | Refused)[]> {
+  const room = { bytes: JOB_PAGE_BYTES };
+  const pages: (HistoryPage | Refused)[] = [];
+  for (const { id, from } of wanted) pages.push(yield* readHistory(view, id, from, room));
+  return pages;
+}
+
+function* readHistory(
+  view: EngineView,
+  id: string,
+  from: number,
+  room: { bytes: number },
+): Read<HistoryPage | Refused> {
+  const { state, scope } = view;
+  const entries: Entry[] = [];
+  // An address may not outlast a slice, so each slice looks the job up again.
+  for (let serial: number | undefined, units = JOB_READ_UNITS; ; units = BLOCK_READ_UNITS) {
+    if (view.spend(units)) yield;
+    const job = withPageReads(view, () => visibleJob(scope, id));
+    if (job === undefined || job.serial !== (serial ??= job.serial)) {
+      requireNewestGeneration(view);
+      return jobNotFound(id);
+    }
+    if (!mayUseJob(scope, job, 'inspect')) return DENIED;
+    const history = job.history ?? NO_HISTORY;
+    const { length } = history;
+    let skipped = from + entries.length;
+    if (skipped >= length || room.bytes <= 0)
+      return { id, from, entries: length === 0 ? [] : entries, length, clockMs: clockMsOf(state) };
+    const chunks = chunksOf(history);
+    let i = 0;
+    for (; i < chunks.length && skipped >= chunks[i]!.count; i += 1) skipped -= chunks[i]!.count;
+    const bytes = new Uint8Array(i < chunks.length ? dataAt(state, chunks[i]!) : history.tail);
+    view.keep(bytes.length);
+    room.bytes -= bytes.length;
+    for (const entry of entriesIn(bytes).slice(skipped)) entries.push(entry);
+  }
+}

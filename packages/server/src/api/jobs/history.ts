@@ -1,0 +1,151 @@
+// Writes and reads the histories of jobs.
+
+import { assert } from '@queen-ts/base';
+import { openEntry, readHistories } from '@queen-ts/engine';
+import type { HistoryPage } from '@queen-ts/engine';
+import { parseEvent, parseWrites } from '@queen-ts/protocol';
+import type { HistoryWrite, HistoryWritten, JobsCommand } from '@queen-ts/protocol';
+import type { Edge } from '../../edge.ts';
+import type { Call, Shown } from '../contract/index.ts';
+import { readState, refusal, submitCommand } from '../control.ts';
+import { requestOptions } from '../request-options.ts';
+import type { Write } from '../request-options.ts';
+import { jsonOfParts, partOf } from './render.ts';
+import type { JsonParts } from './render.ts';
+import type { ChangedJob } from './schemas.ts';
+import { parseSubmit } from './submit.ts';
+import { openHolders } from './writes.ts';
+
+interface ItemError {
+  readonly code: string;
+  readonly error: string;
+}
+
+type Result = HistoryWritten | ItemError;
+
+/** Serves `POST /jobs/steps`. The writes without children share a command, and each other has its own. */
+export async function writeHistories({
+  edge,
+  exchange,
+  write: request,
+  body,
+}: Call<unknown, unknown, Uint8Array>): Promise<Response> {
+  const items = parseSubmit(edge, exchange, body, parseWrites);
+  const held = items.flatMap((it, position) => (it.holder === undefined ? [] : position));
+  const holders = await openHolders(
+    edge,
+    held.map((position) => items[position]!.holder!),
+  );
+  const results: (Result | undefined)[] = items.map(() => undefined);
+  const shared = new Map<number, HistoryWrite>();
+  const sending = held.flatMap((position, i) => {
+    const { write, children } = items[position]!;
+    const own = Object.assign(write, holders[i]);
+    if (children === undefined) return shared.set(position, own) && [];
+    const command = { ...children, calls: own };
+    return storeCalls(edge, request, command, position).then((it) => (results[position] = it));
+  });
+  await Promise.all([...sending, storeWrites(edge, request, shared, results)]);
+  const unread = items.flatMap(({ write, children }, position) => {
+    const result = results[position];
+    if (result !== undefined && 'code' in result) return [];
+    const isKnown =
+      result !== undefined &&
+      result.status !== 'behind' &&
+      children === undefined &&
+      result.length === write.from + write.entries.length;
+    return isKnown ? [] : { ...write, position };
+  });
+  const pages =
+    unread.length === 0 ? [] : await readState(edge, (it) => readHistories(it, unread), 'leader');
+  const read = new Map(unread.map(({ position }, i) => [position, pages[i]!]));
+  const parts: JsonParts[number][] = ['{"jobs":['];
+  results.forEach((result, position) => {
+    const page = read.get(position);
+    if (position > 0) parts.push(',');
+    if (page === undefined) parts.push(JSON.stringify(result));
+    else if ('kind' in page) parts.push(JSON.stringify({ code: page.code, error: page.message }));
+    else {
+      parts.push(`{"status":"${(result as HistoryWritten | undefined)?.status ?? 'read'}",`);
+      addPage(parts, edge, page);
+    }
+  });
+  parts.push(']}');
+  return jsonOfParts(parts);
+}
+
+/** Puts the result of each write at its position. */
+async function storeWrites(
+  edge: Edge,
+  request: Write,
+  writes: ReadonlyMap<number, HistoryWrite>,
+  results: (Result | undefined)[],
+): Promise<void> {
+  if (writes.size === 0) return;
+  const command = { kind: 'jobHistories', writes: [...writes.values()] } as const;
+  const { clockMs, lengths, suspended, behind, refused } = await submitCommand(
+    edge,
+    request,
+    command,
+  );
+  const own = lengths.map((length): Result => ({ status: 'stored', length, clockMs }));
+  for (const i of suspended) own[i] = { status: 'suspended', length: lengths[i]!, clockMs };
+  for (const i of behind) own[i] = { status: 'behind', length: lengths[i]!, clockMs };
+  for (const { position, code, error } of refused) own[position] = { code, error };
+  [...writes.keys()].forEach((position, i) => (results[position] = own[i]));
+}
+
+async function storeCalls(
+  edge: Edge,
+  request: Write,
+  command: JobsCommand,
+  position: number,
+): Promise<Result> {
+  const timeoutMs = edge.config.statementTimeoutMs;
+  const options = requestOptions(edge, { ...request, timeoutMs, part: String(position) });
+  const outcome = await edge.encryption.submit(command, options);
+  if (outcome.kind === 'refused') return { code: outcome.code, error: outcome.message };
+  assert(outcome.kind === 'jobs', () => `a call came to ${outcome.kind}`);
+  if (outcome.written!.status !== 'behind') edge.counters.pushMessages += command.items.length;
+  return outcome.written!;
+}
+
+/** Serves `GET /jobs/:id/history`. */
+export async function showHistory({
+  edge,
+  params: { jobId: id },
+  query: { from },
+}: Call<{ jobId: string }, { from: number }>): Promise<Response> {
+  const [page] = await readState(edge, (view) => readHistories(view, [{ id, from }]), 'leader');
+  if ('kind' in page!) throw refusal(page);
+  const parts = ['{'];
+  addPage(parts, edge, page!);
+  return jsonOfParts(parts);
+}
+
+/** Serves `POST /jobs/:id/events`. */
+export async function sendEvent({
+  edge,
+  write,
+  params,
+  body,
+}: Call<{ jobId: string }, unknown, Uint8Array>): Promise<Shown<typeof ChangedJob>> {
+  return { state: (await submitCommand(edge, write, parseEvent(body, params.jobId))).state };
+}
+
+/** Adds the members of a page, and the end of its object. The broker's members of an entry come last, so they win. */
+function addPage(
+  parts: JsonParts[number][],
+  { broker: { calendar }, encryption: { opener } }: Edge,
+  { id, from, entries, length, clockMs }: HistoryPage,
+): void {
+  parts.push(`"length":${length},"clockMs":${clockMs},"entries":[`);
+  entries.forEach(({ json, clockMs: ms, dueMs }, i) =>
+    parts.push(
+      i === 0 ? '' : ',',
+      partOf(openEntry(id, from + i, json, opener).subarray(0, -1)),
+      `,"at":"${calendar.formatUs(ms * 1000)}","clockMs":${ms}${dueMs ? `,"dueMs":${dueMs}` : ''}}`,
+    ),
+  );
+  parts.push(']}');
+}
