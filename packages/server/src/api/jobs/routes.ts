@@ -484,7 +484,6 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...WRITE,
     on: 'POST /api/v1/jobs/:jobId/events',
     id: 'sendJobEvent',
-    role: 'write-only',
     openTo: 'clients',
     summary: 'Appends an event to the history of an open job.',
     body: takesBytes(schemas.JobEventBody, { one: { name: 'approval', data: { by: 'ada' } } }),

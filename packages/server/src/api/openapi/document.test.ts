@@ -90,10 +90,12 @@ test('a full disk refuses what brings payloads, and nothing else', () => {
     'retryJob',
     'retryMessage',
     'runSchedule',
+    'sendJobEvent',
     'submitJobChildren',
     'submitJobs',
     'transaction',
     'transactionConditional',
+    'writeJobSteps',
     'writeTimers',
   ]);
 });

@@ -10,7 +10,7 @@ import { engineEdge } from '../../testing/engine-edge.ts';
 import { CASES, createOwnedData } from '../../testing/isolation-cases.ts';
 import { bearer, JWT_ENV } from '../../testing/tokens.ts';
 
-const PRODUCING = ['jobs', 'jobEvent', 'push', 'timers.schedule'];
+const PRODUCING = ['jobs', 'push', 'timers.schedule'];
 const CONSUMING = [
   'pop',
   'ack',
@@ -45,6 +45,7 @@ const CONSUMING = [
   'changeJob',
   'retryJob',
   'jobHistories',
+  'jobEvent',
   'kv',
   'kvRead',
   'locks',

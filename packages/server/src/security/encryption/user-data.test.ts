@@ -17,8 +17,8 @@ const PLAIN = {
   setPause: ['limits-and-pauses', 'it is not encrypted'],
 };
 
-/** The leader seals these, which test/integration/sealed-texts.long.test.ts checks. */
-const SEALED_LATER = ['trace', 'streamCycle'];
+/** The leader seals these, which test/integration/sealed-texts.long.test.ts and test/integration/jobs/disk.test.ts check. */
+const SEALED_LATER = ['trace', 'streamCycle', 'jobHistories', 'jobEvent'];
 
 /** Those that seal what they store, or copy what is sealed. */
 const OTHERS = [
@@ -33,9 +33,6 @@ const OTHERS = [
   'jobs',
   // The leader seals it, which test/integration/jobs/disk.test.ts checks.
   'changeJob',
-  // The same, by test/integration/tasks/steps.test.ts.
-  'jobHistories',
-  'jobEvent',
 ];
 
 function hasSecret(value: unknown): boolean {
