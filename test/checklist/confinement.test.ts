@@ -59,7 +59,7 @@ const NO_ID = '00000000-0000-7000-8000-000000000001';
 function textsOf(eve = {}, bob = {}): Record<string, string[]> {
   const both = (name: string): string[] => [eve[name] ?? NO_ID, bob[name] ?? NO_ID, NO_ID];
   const shared =
-    'Idempotency-Key attemptId subscription access_token workerId txn error namespace task by reason'.split(
+    'Idempotency-Key attemptId subscription access_token workerId txn error namespace task by reason name event steps'.split(
       ' ',
     );
   return {
@@ -337,7 +337,7 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     }
     // The first pop can decide how a group starts, so Eve pops before Bob has.
     for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
-      const needsJob = ['completeJob', 'submitJobChildren'].includes(route.id);
+      const needsJob = ['completeJob', 'submitJobChildren', 'sendJobEvent'].includes(route.id);
       if (needsJob) own = await runningJob(eve);
       for (const make of attemptsAt(route)) {
         // With all of Bob's names at once, only the grants keep a request from working.

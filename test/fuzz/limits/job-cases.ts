@@ -88,6 +88,41 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
       }),
     }),
   ],
+  writeJobSteps: [
+    limitCase({
+      form: 'steps',
+      prepare: startJob,
+      limits: {
+        count: { max: 1000, status: 400 },
+        name: { max: 256, status: 400 },
+        result: ANY_PAYLOAD,
+      },
+      body: (scene, { count, name, result }) => ({
+        jobs: [
+          {
+            id: idOf(scene),
+            leaseId: scene.message(0).leaseId,
+            entries: times(count, (i) => ({
+              kind: 'run',
+              name: scene.text(name, i),
+              result: scene.json(result),
+            })),
+          },
+        ],
+      }),
+    }),
+  ],
+  sendJobEvent: [
+    limitCase({
+      ...STARTED,
+      limits: { name: { max: 256, status: 400 }, data: ANY_PAYLOAD },
+      body: (scene, { name, data }) => ({
+        name: scene.text(name, 0),
+        id: scene.text(name, 1),
+        data: scene.json(data),
+      }),
+    }),
+  ],
   readJobs: [
     limitCase({
       limits: { count: { max: 1000, status: 400 }, id: { max: 128, status: 400 } },

@@ -12,7 +12,7 @@ import { callsOf } from './over-http.ts';
 /** Compression leaves this text as it is. */
 const secretOf = (name: string): string => createHash('sha256').update(name).digest('base64url');
 
-test('payloads, progress, results and errors are encrypted, and leave the disk with their entity @slow', async () => {
+test('payloads, progress, steps, events, results and errors are encrypted, and leave the disk with their entity @slow', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'queen-jobs-'));
   const open = () => startBroker({ dir, env: { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) } });
   let broker = await open();
@@ -43,6 +43,13 @@ test('payloads, progress, results and errors are encrypted, and leave the disk w
     await post(`/jobs/${queue}/retry`);
     const [message] = await pop('', queue);
     await post(`/jobs/${queue}/progress`, { leaseId: message.leaseId, progress: secret });
+    const entries = [secret, secret.repeat(20)].map((result) => ({
+      kind: 'run',
+      name: 's',
+      result,
+    }));
+    await post('/jobs/steps', { jobs: [{ id: queue, leaseId: message.leaseId, entries }] });
+    await post(`/jobs/${queue}/events`, { name: 'e', data: secret });
     await ack(message, { result: secret });
   }
   await expect.poll(onDisk).toEqual(['plain']);
@@ -55,6 +62,11 @@ test('payloads, progress, results and errors are encrypted, and leave the disk w
     progress: secret,
     result: secret,
   });
+  expect((await job('sealed/history')).entries).toMatchObject([
+    { result: secret },
+    {},
+    { data: secret },
+  ]);
   expect((await job('sealed-held?payload=true')).payload).toBe(secret);
 
   await send('DELETE', '/resources/queues/plain/partitions/Default');

@@ -4,7 +4,7 @@
 import { ByteReader, ByteWriter, CodecError, cloneBytes } from '@queen-ts/base';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
-import { loggedSizeOf } from '../history/history.ts';
+import { chunksOf, loggedSizeOf } from '../history/history.ts';
 import { ADDRESS, DATA_FIELDS, SEALED } from './record.ts';
 import type { Job } from './record.ts';
 
@@ -101,6 +101,12 @@ export function inlineBytes({ progress, result, error, extra }: Job): number {
 export function loggedBytes({ progress, result, error, extra, history }: Job): number {
   const bytes = sizeInLog(progress) + sizeInLog(result) + sizeInLog(error) + sizeInLog(extra);
   return bytes + loggedSizeOf(history);
+}
+
+/** How many addresses its record has. */
+export function addressCount(job: Job): number {
+  const fields = DATA_FIELDS.filter((it) => job[it]?.[0] === ADDRESS);
+  return fields.length + chunksOf(job.history).length;
 }
 
 export function sizeInLog(stored: Uint8Array | undefined): number {

@@ -16,7 +16,7 @@ import { SkippedPlaces } from '../cancellation/skipped-places.ts';
 import { JobArchive } from '../archive/state.ts';
 import { chunksOf, releasedSize } from '../history/history.ts';
 import { rowsIn } from './checkpoint.ts';
-import { addressOf, loggedBytes, sizeInLog } from './data.ts';
+import { addressCount, addressOf, loggedBytes, sizeInLog } from './data.ts';
 import type { DataAddress } from './data.ts';
 import { decodeChange } from './delta.ts';
 import type { JobChange } from './delta.ts';
@@ -76,7 +76,7 @@ export class Jobs {
   readonly mergedBytes = new Map<number, number>();
   /** By group number: its `PROVISIONAL` rows. */
   readonly provisional = new Map<number, number>();
-  /** How many records and side rows in memory have an address in the log. */
+  /** How many addresses in the log the records and side rows in memory have. */
   loggedCount = 0;
   /** What workers have added to open jobs whatever the budget: `RETRY_DELAY` rows, and {@link reportedBytes}. */
   unrefusedBytes = 0;
@@ -343,8 +343,8 @@ export class Jobs {
     this.unrefusedBytes += reportedBytes(job) - reportedBytes(old);
     const oldBytes = old ? loggedBytes(old) : 0;
     const charged = rowBytes === undefined ? tenant : undefined;
-    this.#countLogged(charged, oldBytes, -1);
-    this.#countLogged(charged, job ? loggedBytes(job) : 0, 1);
+    this.#countLogged(charged, oldBytes, -1, old);
+    this.#countLogged(charged, job ? loggedBytes(job) : 0, 1, job);
     if (oldBytes > 0)
       for (const it of DATA_FIELDS)
         if (old![it] !== job?.[it]) this.#state.releaseRecord(sizeInLog(old![it]));
@@ -358,9 +358,10 @@ export class Jobs {
     addTo(this.bytesByTenant, tenant, growth);
   }
 
-  #countLogged(tenant: string | undefined, bytes: number, sign: number): void {
+  /** Without `job`, the bytes have one address. */
+  #countLogged(tenant: string | undefined, bytes: number, sign: number, job?: Job): void {
     if (bytes === 0) return;
-    this.loggedCount += sign;
+    this.loggedCount += sign * (job ? addressCount(job) : 1);
     if (tenant !== undefined) addTo(this.loggedBytes, tenant, sign * bytes);
   }
 
