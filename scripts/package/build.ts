@@ -11,6 +11,7 @@ import { minifySync } from 'rolldown/utils';
 import { constantBindings } from '../../packages/server/build/constant-bindings.ts';
 import { plainFields } from '../../packages/server/build/plain-fields.ts';
 import { BUNDLE_OPTIONS, chunkNameOf } from '../../packages/server/rolldown.config.ts';
+import { excludeBundledFiles } from './bundled-files.ts';
 import { copyDeclarations } from './declarations.ts';
 import { dependencyProblems } from './dependencies.ts';
 import type { Manifest } from './dependencies.ts';
@@ -31,6 +32,7 @@ rmSync(DIST, { recursive: true, force: true });
 copyClient(join(DIST, 'client/dist'));
 // The broker finds it through `imports` in package.json.
 cpSync(join(CONSOLE, 'index.html'), join(DIST, 'console.html'));
+excludeBundledFiles(join(ROOT, 'node_modules'));
 
 const chunks = await buildModules();
 await buildCommonJs();

@@ -65,6 +65,22 @@ describe('the installed tarball', () => {
       ).toBeUndefined();
   });
 
+  it("has LevelDB's binaries for the documented platforms, and its sources for the others", async () => {
+    const cwd = join(project.path, 'node_modules/queen-ts/node_modules/classic-level');
+    expect(globSync('prebuilds/*/*', { cwd }).toSorted()).toEqual([
+      'prebuilds/darwin-x64+arm64/classic-level.node',
+      'prebuilds/linux-arm64/classic-level.armv8.node',
+      'prebuilds/linux-x64/classic-level.musl.node',
+      'prebuilds/linux-x64/classic-level.node',
+      'prebuilds/win32-x64/classic-level.node',
+    ]);
+    const sources = globSync('**/*.{c,cc,h,in,gyp,gypi}', {
+      cwd: join(ROOT, 'node_modules/classic-level'),
+    }).filter((path) => !/_(test|bench)\.cc?$/.test(path));
+    expect(sources).toContain('binding.gyp');
+    expect(globSync('**', { cwd })).toEqual(expect.arrayContaining(sources));
+  });
+
   it('passes publint and attw', () => lint(tarball, 'strict'));
 });
 
