@@ -48,4 +48,5 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   'test-broker': () => import('./benchmarks/test-broker.ts'),
   timers: () => import('./benchmarks/timers.ts'),
   totals: () => import('./benchmarks/totals.ts'),
+  workflows: () => import('./benchmarks/workflows.ts'),
 };

@@ -9,10 +9,12 @@ import type * as Sdk from '@queen-ts/client';
 import { Queue, QueueEvents, Worker } from 'bullmq';
 import { measureScenario } from '../engine/scenario-process.ts';
 import { someOf, whole } from '../options.ts';
-import { NotInstalled, startRedis } from '../peers/programs.ts';
+import { startRedis, unlessNotInstalled } from '../peers/programs.ts';
 import { cpuMeter } from '../probes/node-use.ts';
 import { threadUse } from '../probes/process-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
+import { FILLING, load } from '../runner/calls.ts';
+import type { Call, Data } from '../runner/calls.ts';
 import { atLeast, atMost } from '../runner/figure.ts';
 import type { Values } from '../runner/figure.ts';
 import type { Measure } from '../runner/run.ts';
@@ -23,7 +25,6 @@ import { inParallel, timed, timeIsUp } from '../runner/timing.ts';
 const RATE = 'jobs with results (1/s)';
 const CORE = 'core thread for each (µs)';
 const LATENCY = 'return to result ÷ push, p50';
-const FILLING = 'x'.repeat(230);
 
 /** The children of one pipeline. */
 const CHILDREN = 100;
@@ -34,14 +35,6 @@ const POOL = { keys: 1000, limits: { perKey: { concurrency: 10 } } };
 
 /** Both brokers keep a result for this long, so that neither fills its memory. */
 const KEEP_SECONDS = 30;
-
-interface Data {
-  readonly n: number;
-  readonly filling: string;
-}
-
-/** Submits a job, and resolves with its result. */
-type Call = (data: Data) => Promise<unknown>;
 
 type Start = (stage: Stage, concurrency: number) => Promise<Call>;
 
@@ -133,11 +126,6 @@ export const benchmark = defineBenchmark({
   },
 });
 
-function unlessNotInstalled(error: unknown): undefined {
-  if (!(error instanceof NotInstalled)) throw error;
-  console.log(error.message);
-}
-
 /** Jobs and pushes take turns. Each follows a pause, in which the wait reaches the node. The first half is the warm-up. */
 async function latency(stage: Stage, seconds: number): Promise<Values> {
   const { queen, queue } = await connect(stage, await stage.node());
@@ -180,25 +168,6 @@ async function waiting(stage: Stage, count: number, seconds: number): Promise<Va
   if ((await results).some((it, n) => it.status === 'rejected' || it.value !== n))
     throw new Error('a wait did not get its result');
   return { 'CPU of an idle node (%)': idle!, 'CPU above that (%)': [busy! - idle!, atMost(3)] };
-}
-
-async function load(
-  call: Call,
-  callers: number,
-  seconds: number,
-): Promise<{ latenciesMs: number[]; elapsedMs: number }> {
-  const [isOver, latenciesMs] = [timeIsUp(seconds), [] as number[]];
-  let next = 0;
-  const loop = async (): Promise<void> => {
-    while (!isOver()) {
-      const [n, startMs] = [next++, performance.now()];
-      const result = await call({ n, filling: FILLING });
-      if (result !== n + 1) throw new Error(`job ${n} has the result ${String(result)}`);
-      latenciesMs.push(performance.now() - startMs);
-    }
-  };
-  const elapsedMs = await timed(() => inParallel(callers, loop));
-  return { latenciesMs, elapsedMs };
 }
 
 /** In pop mode each job is delivered by itself, as in BullMQ. */

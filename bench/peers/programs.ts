@@ -15,6 +15,12 @@ const REDIS_SETTINGS =
 /** A program is missing on this machine. */
 export class NotInstalled extends Error {}
 
+/** Skips a contestant whose program is missing, and says so. */
+export function unlessNotInstalled(error: unknown): undefined {
+  if (!(error instanceof NotInstalled)) throw error;
+  console.log(error.message);
+}
+
 /** A running server of another broker. */
 export interface PeerServer extends Server {
   readonly port: number;
