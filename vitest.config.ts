@@ -39,6 +39,8 @@ const SHARED_WORKERS = {
     '--initial-old-space-size=512',
     '--min-semi-space-size=16',
     '--no-flush-bytecode',
+    // Short tests end before V8's last compiler tier pays off, and the other workers leave no core for a collector's threads.
+    ...(suite === 'short' ? ['--max-opt=2', '--single-threaded-gc'] : []),
   ],
 };
 

@@ -4,7 +4,7 @@ import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { callsOf } from './over-http.ts';
 
-test('a long search ends its page early, and the SDK goes on through empty pages', async () => {
+test('a long search ends its page early, and the SDK goes on through empty pages @slow', async () => {
   const broker = await createTestFollower();
   onTestFinished(() => broker.close());
   const { get, submit } = callsOf((path, init) => broker.fetch(path, init));

@@ -198,7 +198,7 @@ test('the totals look at a partition that only waits once, until it is leased ag
   expect(totals()).toMatchObject([{ pending: count, inFlight: 7 }]);
 });
 
-test('the totals look at a waiting parent once, until its partition changes', () => {
+test('the totals look at a waiting parent once, until its partition changes @slow', () => {
   const driver = newDriver();
   const ids = Array.from({ length: 5 * MANY }, (_, i) => `p${i}`);
   for (const id of ids) {

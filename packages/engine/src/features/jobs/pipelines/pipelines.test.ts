@@ -189,7 +189,7 @@ test('a retry with dependents reads a long list of dependencies only a few times
   expect(reads.length).toBeLessThan(5);
 });
 
-test('a retry with dependents asks the budget for the jobs that it opens', () => {
+test('a retry with dependents asks the budget for the jobs that it opens @slow', () => {
   const { driver, submit, fail, retry, planDue } = start({ stateBytesMax: 200_000 });
   submit({ id: 'root' });
   fail('root');
@@ -209,7 +209,7 @@ test('cancellations ask the budget for what they store for each group', () => {
   expect(budgetBytes(driver.replica.state)).toBeLessThan(1.1 * 50_000);
 });
 
-test('a backlog that fills the budget goes on after its first pipelines have failed, and those can be retried', () => {
+test('a backlog that fills the budget goes on after its first pipelines have failed, and those can be retried @slow', () => {
   const limits = { stateBytesMax: 2_000_000, jobPages: { jobsMax: 32, waitUs: 1_000_000 } };
   const { driver, submit, pop, waitFor, retry, planDue, statesOf } = start(limits);
   driver.checksRows = false;
