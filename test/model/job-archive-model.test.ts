@@ -37,7 +37,7 @@ const RESULTS = [undefined, (id) => `"<${id}>"`, (id) => `"<${id}>${'x'.repeat(2
 /** Runs the steps of one seed, and notes what a caller sees. */
 class Twin {
   readonly seen = [];
-  /** The step and id of each cancelled job, and each child without a parent, that has outlasted its time. */
+  /** The step and id of each finished job that has outlasted its time, and that no other job needs. */
   readonly overdue = new Set();
   readonly #dice: Dice;
   readonly #driver: EngineDriver;
@@ -141,7 +141,14 @@ class Twin {
       partitionPrefix,
       olderThanUs,
     };
-    this.#forgets(() => this.#note(this.#plan({ kind: 'removeJobs', ...command })));
+    // A job is kept if its turn comes before that of the failed job that needs it, and the order of turns differs.
+    this.#forgets(() => {
+      for (let total = 0; ;) {
+        const { removed, kept } = this.#plan({ kind: 'removeJobs', ...command });
+        total += removed;
+        if (!removed || !kept) return void this.seen.push([total, kept]);
+      }
+    });
   }
 
   erase(): void {
@@ -221,12 +228,15 @@ class Twin {
   #look(): void {
     const filter = this.#filter();
     this.seen.push(this.#list(filter), completed(countJobsIn(this.#view, filter)));
-    for (const id of this.#list({})) {
-      const { job, deadLetter, message, ...view } = completed(readJob(this.#view, id, true));
-      const { state, attempts, step, result, error } = job;
+    const all = this.#list({}).map((id) => completed(readJob(this.#view, id, true)));
+    const mayRun = all.filter(({ job, deadLetter }) => job.finishedUs === 0 || deadLetter);
+    for (const { job, deadLetter, message, ...view } of all) {
+      const { id, state, attempts, step, result, error } = job;
       const seconds = state === 'completed' ? job.keepSeconds : job.ttlSeconds;
-      const isOrphan = state === 'completed' && job.parent !== 0 && view.parent === undefined;
-      if ((state === 'cancelled' || isOrphan) && job.updatedUs + seconds * 1e6 < this.#driver.nowUs)
+      const isNeeded = mayRun.some(({ job: { serial, step }, dependsOn }) =>
+        step > 0 ? serial === job.parent && step === job.parentStep + 1 : dependsOn?.includes(id),
+      );
+      if (!isNeeded && job.finishedUs > 0 && job.updatedUs + seconds * 1e6 < this.#driver.nowUs)
         this.overdue.add(`${this.seen.findLast((it) => String(it).startsWith('step'))} ${id}`);
       const texts = [result, error, message?.payload].map((it) => it && Buffer.from(it).toString());
       const shown = {
