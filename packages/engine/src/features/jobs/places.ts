@@ -7,6 +7,7 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
+import { JOB_PAGES_PER_CYCLE } from '../../tables/read-waits.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { JOB_FLAG, concernsGroup, hasFlag, isJobFor } from './records/record.ts';
 import { Jobs } from './records/state.ts';
@@ -107,6 +108,12 @@ export function fittingEnd(
   room: { bytes: number },
 ): number {
   const jobs = state.feature(Jobs);
+  const end = endOfReturning(state, row, from, toExclusive);
+  if (end < toExclusive) {
+    const fitting = fittingEnd(state, row, [from, end], room);
+    room.bytes = 0;
+    return fitting;
+  }
   const bytesMax = (toExclusive - from) * DELIVERY_WRITES * (WRITE_BYTES + jobs.largestBytes);
   if (bytesMax < room.bytes / 2) {
     room.bytes -= bytesMax;
@@ -124,6 +131,19 @@ export function fittingEnd(
     offset = next.offset + 1;
     if (room.bytes <= 0) return offset;
   }
+}
+
+/** Where a range ends that brings back at most as many archived jobs as a cycle may. Each reads and changes a page. */
+function endOfReturning(state: State, row: number, from: number, toExclusive: number): number {
+  const { archive, places, rows } = state.feature(Jobs);
+  let left = JOB_PAGES_PER_CYCLE / 2;
+  for (let offset = from; !archive.isEmpty;) {
+    const found = places.dormantFrom(placeAt(state, row, offset));
+    if (found === undefined || found.offset >= toExclusive) break;
+    offset = found.offset + 1;
+    if (rows.rowOf(found.serial) === 0 && --left === 0) return offset;
+  }
+  return toExclusive;
 }
 
 /** Visits the jobs of a group in a range that one pop has delivered. `visit` may change them. */

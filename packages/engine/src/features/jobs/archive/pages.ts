@@ -136,6 +136,7 @@ export function vacate(
 ): void {
   const { state } = context;
   const { archive } = state.feature(Jobs);
+  state.blocks.waits.jobPages += 1;
   const vacated = new Uint8Array(Math.ceil(archive.allSlots(page).length / 8));
   vacated.set(page.vacated);
   for (const { position } of gone) vacated[position >> 3]! |= 1 << (position & 7);

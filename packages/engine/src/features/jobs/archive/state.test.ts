@@ -5,13 +5,19 @@ import { expect, test } from 'vitest';
 import { completed } from '../../../state/view.ts';
 import type { Read } from '../../../state/view.ts';
 import { dump, EngineDriver, jobsCommand } from '../../../testing.ts';
+import { setModeCommand } from '../../../testing/pop-mode.ts';
 import { readJobPage } from '../queries/list.ts';
 import { readJob, readJobsById } from '../queries/read.ts';
 import { readDependencies } from '../queries/results.ts';
 import { Jobs } from '../records/state.ts';
 
 /** Completes and archives jobs. In `ids`, each lies in another page than the one before it. */
-function start(pageCount: number, jobsMax: number) {
+function start(
+  pageCount: number,
+  jobsMax: number,
+  status = 'completed',
+  fields = (_: number) => ({}),
+) {
   const driver = new EngineDriver({ jobPages: { jobsMax, waitUs: 1_000_000 } });
   driver.checksRows = false;
   const { archive } = driver.engine.state.feature(Jobs);
@@ -27,10 +33,12 @@ function start(pageCount: number, jobsMax: number) {
     (_, i) => `j${(i % pageCount) * jobsMax + Math.floor(i / pageCount)}`,
   );
   for (let from = 0; from < ids.length; from += 500) {
-    submit(ids.slice(from, from + 500).map((_, i) => ({ id: `j${from + i}` })));
-    const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 500 });
+    submit(
+      ids.slice(from, from + 500).map((_, i) => ({ id: `j${from + i}`, ...fields(from + i) })),
+    );
+    const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 500, partitions: 0 });
     driver.ack(
-      messages.map((it) => ({ ...it, partition: it.partitionNumber })),
+      messages.map((it) => ({ ...it, partition: it.partitionNumber, status })),
       'g',
     );
   }
@@ -97,10 +105,56 @@ test('the order of dependencies in few pages does not matter', () => {
   expect(submit(thousands)).toMatchObject({ kind: 'jobs', refused: [] });
 });
 
-test('dependencies in over 2,000 pages are refused', () => {
-  const { submit, thousands } = start(2001, 1);
-  expect(submit(thousands)).toMatchObject({ kind: 'refused', code: 'too_large' });
+test('dependencies and repeated ids in over 1,100 pages are refused', () => {
+  const { submit, thousands, ids } = start(1101, 1);
+  const refusal = { kind: 'refused', code: 'too_large' };
+  expect(submit(thousands)).toMatchObject(refusal);
+  expect(submit([...ids.slice(1000).map((id) => ({ id })), thousands[0]])).toMatchObject(refusal);
+  expect(submit([thousands[0]])).toMatchObject({ kind: 'jobs', refused: [] });
 });
+
+test('a step, a failure and a retry read the page of each child once', () => {
+  const { driver, archive, submit, ids } = start(50, 1);
+  const pop = () => driver.pop({ queue: 'r', group: 'g', partition: 'p' });
+  submit([{ id: 'parent', queue: 'r' }]);
+  const step = { id: 'parent', leaseId: pop().lease };
+  const children = [...ids, 'bad'].map((id) => ({ id, group: 'g', partition: 'p' }));
+  const before = archive.reads;
+  driver.plan({ ...jobsCommand(children, driver.mintId(children.length)), step });
+  const [message] = driver.pop({ queue: 'q', group: 'g' }).messages;
+  driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], 'g');
+  rest(driver);
+  expect(driver.plan({ kind: 'retryJob', id: 'parent' }).retried).toBe(true);
+  rest(driver);
+  expect(archive.reads - before).toBeLessThanOrEqual(55);
+});
+
+test.each([
+  { partitionCount: 1, mode: 'ordered' },
+  { partitionCount: 400, mode: 'ordered' },
+  { partitionCount: 1, mode: 'pop' },
+  { partitionCount: 400, mode: 'pop' },
+])(
+  'a pop after a seek brings back only some failed jobs at once: %j',
+  ({ partitionCount, mode }) => {
+    const { driver } = start(100, 4, 'dlq', (i) => ({ partition: `p${i % partitionCount}` }));
+    const at = { queue: 'q', group: 'g' };
+    driver.plan({ kind: 'seek', ...at, target: { kind: 'instant', atUs: 1 } });
+    if (mode === 'pop') driver.plan(setModeCommand(at));
+    const sizes = [];
+    for (let left = 400; left > 0; left -= sizes.at(-1)) {
+      const { messages } = driver.pop({ ...at, batch: 2000, partitions: 0 });
+      expect(messages.filter((it) => it.isJob).length).toBeGreaterThan(0);
+      sizes.push(messages.length);
+      if (mode === 'ordered')
+        driver.ack(
+          messages.map((it) => ({ ...it, partition: it.partitionNumber })),
+          'g',
+        );
+    }
+    expect(Math.max(...sizes)).toBeLessThanOrEqual(256);
+  },
+);
 
 test('a read pauses after a few pages', () => {
   const { driver, archive, submit, ids, thousands } = start(100, 1);

@@ -23,6 +23,12 @@ const PAGE_BYTES = 224;
 /** How many pages stay decoded. The jobs of one request often share theirs. */
 const READ_PAGES_MAX = 8;
 
+/** How many look-ups are remembered. The work on a list of 1,000 jobs passes it several times, by id and by serial. */
+const LOOK_UPS_MAX = 4096;
+
+/** What a slot is found by. */
+type SlotName = 'idHash' | 'aliasHash' | 'serial';
+
 /** A job with its place in the archive. */
 export interface FoundInArchive extends ArchivedJob {
   readonly page: JobPage;
@@ -56,6 +62,8 @@ export class JobArchive {
   #read: ReadPage[] = [];
   /** By page number: the slots that {@link gather} has copied. */
   readonly #gathered = new Map<number, ReadPage>();
+  /** By {@link lookUpKey}: copies of the slots that the latest look-ups have found. */
+  readonly #lookUps = new Map<string, readonly Slot[]>();
   readonly #state: State;
   readonly #accounts: Accounts;
 
@@ -90,7 +98,10 @@ export class JobArchive {
   allSlots(page: JobPage): readonly Slot[] {
     const known = this.#read.find(([it]) => isSameBlock(it, page));
     if (known !== undefined) return known[1];
-    const slots = readSlots(cloneBytes(this.#state.payload.payload(slotsRangeOf(page))));
+    const { payload, blocks } = this.#state;
+    const bytes = blocks.waits.timed(() => payload.payload(slotsRangeOf(page)));
+    const slots = readSlots(cloneBytes(bytes));
+    blocks.waits.jobPages += 1;
     this.reads += 1;
     chargeWork(this.#state, WORK.LOG_READ + slots.length / 8);
     this.#read = [[page, slots], ...this.#read.slice(0, READ_PAGES_MAX - 1)];
@@ -115,11 +126,7 @@ export class JobArchive {
       for (const page of this.#pagesOf(hash, tenant)) pages.set(page.number, page);
     if (pages.size > pagesMax) return false;
     for (const page of pages.values()) {
-      const slots = this.allSlots(page).flatMap((slot, i, all) =>
-        hashes.has(slot.idHash)
-          ? { ...slot, bytes: cloneBytes(slot.bytes.subarray(slot.at, all[i + 1]?.at)), at: 0 }
-          : [],
-      );
+      const slots = copiesOf(this.allSlots(page), (it) => hashes.has(it.idHash));
       this.#gathered.set(page.number, [page, slots]);
     }
     return true;
@@ -128,23 +135,21 @@ export class JobArchive {
   withId(tenant: string, id: string, hash?: number): FoundInArchive | undefined {
     if (this.isEmpty) return undefined;
     const idHash = hash ?? hashOfId(this.#state, tenant, id);
-    return this.#find(idHash, tenant, (it) => it.idHash === idHash).find(
-      ({ job }) => job.id === id,
-    );
+    return this.#find(idHash, tenant, 'idHash', idHash).find(({ job }) => job.id === id);
   }
 
   /** It finds only the jobs that a row may name by their serials: see `needsSerial`. */
   withSerial(serial: number): Job | undefined {
     if (this.isEmpty) return undefined;
     const hash = hashOfSerial(this.#state, serial);
-    return this.#find(hash, undefined, (it) => it.serial === serial)[0]?.job;
+    return this.#find(hash, undefined, 'serial', serial)[0]?.job;
   }
 
   /** The newest job that was submitted with the transaction id of these hashes. */
   withAlias(tenant: string, alias: NonNullable<Job['alias']>): Job | undefined {
     if (this.isEmpty) return undefined;
     const hash = hashOfAlias(alias);
-    return this.#find(hash, tenant, (it) => it.aliasHash === hash, false)
+    return this.#find(hash, tenant, 'aliasHash', hash)
       .flatMap(({ job }) => (job.alias!.every((it, i) => it === alias[i]) ? job : []))
       .toSorted((a, b) => b.serial - a.serial)[0];
   }
@@ -182,21 +187,35 @@ export class JobArchive {
     });
   }
 
-  /** @param mayUseGathered whether the slots that `isWanted` passes in a page share their `idHash`. */
-  #find(
-    hash: number,
-    tenant: string | undefined,
-    isWanted: (slot: Slot) => boolean,
-    mayUseGathered = true,
-  ): FoundInArchive[] {
+  #find(hash: number, tenant: string | undefined, name: SlotName, value: number): FoundInArchive[] {
     const found: FoundInArchive[] = [];
-    for (const page of this.#pagesOf(hash, tenant)) {
-      const known = mayUseGathered ? this.#gathered.get(page.number) : undefined;
-      const gathered = known && isSameBlock(known[0], page) ? known[1].filter(isWanted) : [];
-      for (const slot of gathered.length > 0 ? gathered : this.allSlots(page).filter(isWanted))
+    for (const page of this.#pagesOf(hash, tenant))
+      for (const slot of this.#slotsWith(page, name, value))
         if (!isVacated(page, slot)) found.push({ page, slot, ...archivedIn(slot) });
-    }
     return found;
+  }
+
+  #slotsWith(page: JobPage, name: SlotName, value: number): readonly Slot[] {
+    const isWanted = (slot: Slot): boolean => slot[name] === value;
+    const known = name === 'aliasHash' ? undefined : this.#gathered.get(page.number);
+    const gathered = known && isSameBlock(known[0], page) ? known[1].filter(isWanted) : [];
+    if (gathered.length > 0) return gathered;
+    const remembered = this.#lookUps.get(lookUpKey(page, name, value));
+    if (remembered !== undefined) return remembered;
+    const all = this.allSlots(page);
+    const slots = copiesOf(all, isWanted);
+    this.#remember(lookUpKey(page, name, value), slots);
+    const [slot] = slots;
+    if (slot === undefined) return slots;
+    this.#remember(lookUpKey(page, 'serial', slot.serial), [slot]);
+    if (all.every((it) => it.idHash !== slot.idHash || it.serial === slot.serial))
+      this.#remember(lookUpKey(page, 'idHash', slot.idHash), [slot]);
+    return slots;
+  }
+
+  #remember(key: string, slots: readonly Slot[]): void {
+    if (this.#lookUps.set(key, slots).size > LOOK_UPS_MAX)
+      this.#lookUps.delete(this.#lookUps.keys().next().value!);
   }
 
   #pagesOf(hash: number, tenant: string | undefined): JobPage[] {
@@ -229,6 +248,19 @@ export class JobArchive {
     this.byNumber.toggle([list, number], change);
     this.byAge.toggle([list, page.oldestUs, number], change);
   }
+}
+
+/** Copies of some slots, which keep no other part of their page in memory. */
+function copiesOf(all: readonly Slot[], isWanted: (slot: Slot) => boolean): Slot[] {
+  return all.filter(isWanted).map((slot) => {
+    const bytes = cloneBytes(slot.bytes.subarray(slot.at, all[slot.position + 1]?.at));
+    return { ...slot, bytes, at: 0 };
+  });
+}
+
+/** It names the page's block, which never changes. */
+function lookUpKey({ entryIndex, blockStart }: JobPage, name: SlotName, value: number): string {
+  return `${entryIndex} ${blockStart} ${name} ${value}`;
 }
 
 function isSameBlock(a: JobPage, b: JobPage): boolean {

@@ -45,12 +45,13 @@ const SIDE_BYTES = 48;
 const LISTED_BYTES = 22;
 const KEY_BYTES = 64;
 
-/** How many pages of the archive the dependencies of one request may lie in. */
-const PAGE_READS_MAX = 2 * JOB_LIMITS.perRequest;
+/** How many pages of the archive the dependencies and repeated ids of one request may lie in. One job always fits. */
+const PAGE_READS_MAX = JOB_LIMITS.dependencies + 100;
 
 const TOO_MANY_READS: ItemError = {
   code: 'too_large',
-  message: 'the jobs of this request depend on too many jobs that ended long ago: split it',
+  message:
+    'the jobs of this request repeat or depend on too many jobs that ended long ago: split it',
 };
 
 /** Plans `POST /jobs`, whose items fail each by itself. */
@@ -261,7 +262,7 @@ class Admission {
   ): ItemError | undefined {
     if (dependsOn.length > 0 && this.#ungathered !== undefined) {
       const { state, scope } = this.#context;
-      const ids = new Set(this.#ungathered.flatMap((it) => it.dependsOn));
+      const ids = new Set(this.#ungathered.flatMap((it) => it.dependsOn.concat(it.id ?? [])));
       this.#ungathered = undefined;
       if (!state.feature(Jobs).archive.gather(scope.tenant, ids, PAGE_READS_MAX))
         return TOO_MANY_READS;
