@@ -19,6 +19,7 @@ import { stepRepair, stepRetry } from './dependencies/repair.ts';
 import { requestCancellation } from './cancellation/cancel.ts';
 import { wakeJob } from './history/append.ts';
 import { reviewEventId } from './history/events.ts';
+import { reviewKeptChildren } from './finished.ts';
 import { stepAbort } from './pipelines/abort.ts';
 import { advanceParent } from './pipelines/advance.ts';
 import { stepResume } from './pipelines/suspension.ts';
@@ -134,6 +135,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.RETRY_DELAY || kind === SIDE.MERGED) setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else if (kind === SIDE.EVENT) reviewEventId(context, row);
+  else if (kind === SIDE.KEEPER) reviewKeptChildren(context, tenant, row);
   else if (kind === SIDE.RESUME) stepResume(context, row.key);
   else if (kind === SIDE.ABORT) stepAbort(context, row);
   else if (kind === SIDE.RETRY) stepRetry(context, tenant, row);

@@ -9,11 +9,18 @@ import { JobLimits } from '../../state/job-limits.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { COST_BYTES_PER_WORK, STEP_WORK, WORK, chargeWork } from '../../state/work.ts';
+import type { Row } from '../../tables/page.ts';
 import { SortedRows } from '../../tables/sorted-rows.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 import { archivedIn } from './archive/page.ts';
 import type { JobPage, Slot } from './archive/page.ts';
-import { hashOfPartition, mayBeLinked, pageRemoval, vacate } from './archive/pages.ts';
+import {
+  EXPIRY_SLACK_US,
+  hashOfPartition,
+  mayBeLinked,
+  pageRemoval,
+  vacate,
+} from './archive/pages.ts';
 import { removeJob } from './cancellation/tombstones.ts';
 import { isKeptForParent } from './dependencies/kept-children.ts';
 import {
@@ -23,7 +30,7 @@ import {
   unlinkDependencies,
 } from './dependencies/links.ts';
 import { isUnsettled } from './places.ts';
-import { SIDE, lastNumber, sideKey } from './records/keys.ts';
+import { SIDE, lastNumber, numbersKey, sideKey } from './records/keys.ts';
 import type { FinishedJobs, JobTally, QueueJobs } from './records/lists.ts';
 import {
   FIRST_END,
@@ -31,11 +38,12 @@ import {
   hasFlag,
   isFinished,
   isInPartitions,
+  jobExpiryUs,
   mayRunAgain,
 } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
-import { setSide, storeJob } from './records/write.ts';
+import { reviewKeptLater, setSide, storeJob } from './records/write.ts';
 
 /** A record outlasts `keepFinishedJobs` until this long after its end, so that its waits can read it. */
 const GRACE_US = 1_000_000;
@@ -128,6 +136,36 @@ export const PAGE_EXPIRY: BackgroundWork = dueRows({
     expireArchived(context, page, expired);
   },
 });
+
+/** Handles a `KEEPER` row: removes the expired children in its page that their parent no longer needs. */
+export function reviewKeptChildren(
+  context: PlanContext,
+  tenant: string,
+  { key, value }: Row,
+): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const [parent, number, goesOn] = [lastNumber(key, 1), lastNumber(key), lastNumber(value) === 1];
+  const page = jobs.archive.page(number);
+  if (page !== undefined && !admitsPage(context, page))
+    return setSide(context, key, value, state.nowUs + RECHECK_US);
+  /** Each child that the page would keep beyond its time, and when it may go. */
+  const overstaying = (it: JobPage | undefined): { slot: Slot; dueUs: number }[] =>
+    (it ? jobs.archive.slots(it) : []).flatMap((slot) => {
+      const { job } = archivedIn(slot);
+      chargeWork(state, 1);
+      if (job.parent !== parent || jobExpiryUs(job) >= slot.expiryUs) return [];
+      return { slot, dueUs: isKeptForParent(jobs, job) ? Infinity : jobExpiryUs(job) };
+    });
+  const expired = overstaying(page).flatMap((it) => (it.dueUs <= state.nowUs ? it.slot : []));
+  if (expired.length > 0) expireArchived(context, page!, expired);
+  const left = overstaying(jobs.archive.page(number));
+  const dueUs = Math.min(...left.map((it) => it.dueUs)) + EXPIRY_SLACK_US;
+  if (left.length === 0) setSide(context, key);
+  else setSide(context, key, numbersKey(0), dueUs === Infinity ? undefined : dueUs);
+  const [next] = jobs.side.rows({ prefix: sideKey(tenant, SIDE.KEEPER, parent), after: key });
+  if (goesOn) reviewKeptLater(context, next?.key.slice());
+}
 
 function admitsPage({ quarantine }: PlanContext, { tenant, queue, number }: JobPage): boolean {
   return quarantine.admits({ tenant, name: queue }, () => `page ${number}`);

@@ -9,7 +9,7 @@ import { WORK, chargeWork } from '../../../state/work.ts';
 import { isKeptForParent } from '../dependencies/kept-children.ts';
 import { copiedHistory } from '../history/chunks.ts';
 import { addressOf, appendData, loadData, loggedBytes } from '../records/data.ts';
-import { hashOfId, hashOfSerial, serialKey } from '../records/keys.ts';
+import { SIDE, hashOfId, hashOfSerial, numbersKey, serialKey, sideKey } from '../records/keys.ts';
 import { DATA_FIELDS, JOB_FLAG, hasFlag, isNamed, jobExpiryUs } from '../records/record.ts';
 import type { Job, JobDraft } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -18,7 +18,7 @@ import type { ArchivedJob, JobPage, Slot } from './page.ts';
 import { hashOfAlias } from './state.ts';
 
 /** A record may outlast its expiry by this long, so that those of a busy queue go with their page. */
-const EXPIRY_SLACK_US = 1_000_000;
+export const EXPIRY_SLACK_US = 1_000_000;
 
 /** How long the data of a vacated slot stays on disk, unless its page goes before. */
 const REWRITE_US = 3_600_000_000;
@@ -68,6 +68,7 @@ export function writePage(context: PlanContext, list: readonly ArchivedJob[], ol
   const baseUs = Math.min(...serials, oldestOf(times));
   const [blockStart, out] = [payload.length, new ByteWriter({ capacity: 160 * list.length })];
   const [added, partitions, shared] = [[] as number[], new Set<string>(), new Set<number>()];
+  const keepers = new Set<number>();
   out.varint(baseUs);
   list.forEach((archived, i) => {
     const { job } = archived;
@@ -83,6 +84,7 @@ export function writePage(context: PlanContext, list: readonly ArchivedJob[], ol
       added.push(hashOfSerial(state, serial));
     if (end !== 'erased') partitions.add(job.partition);
     if (job.parent !== 0) shared.add(hashOfSerial(state, job.parent));
+    if (expiryUs > jobExpiryUs(job)) keepers.add(job.parent);
   });
   for (const it of partitions) shared.add(hashOfPartition(state, tenant, it));
   const dataSize = payload.length - blockStart;
@@ -110,6 +112,11 @@ export function writePage(context: PlanContext, list: readonly ArchivedJob[], ol
   if (old === undefined) jobs.taken = list.map(({ job }) => job);
   const from = old ? { removed: hashesOf(state, old) } : { taken: serials };
   putPage(context, page, deadlineOf(page, times), { filter: filterOf(shared), added, ...from });
+  for (const parent of keepers) {
+    const key = sideKey(tenant, SIDE.KEEPER, parent, page.number);
+    if (jobs.side.get(key) === undefined)
+      context.emit({ kind: 'jobSideSet', key, value: numbersKey(0), dueUs: undefined });
+  }
 }
 
 /** Copies the data that lies elsewhere in the log, so that all of it lasts as long as the page. */

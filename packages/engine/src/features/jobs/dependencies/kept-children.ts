@@ -7,9 +7,12 @@ import type { Jobs } from '../records/state.ts';
 /** Whether a job is a completed child whose parent may still read its result. The records tell, so an archived child needs no link. */
 export function isKeptForParent(jobs: Jobs, { state, parent, parentStep }: Job): boolean {
   const job = state === 'completed' ? jobs.get(parent) : undefined;
+  return job?.step === parentStep + 1 && needsChildren(job);
+}
+
+/** Whether a job may still read the results of the children of its latest step. */
+export function needsChildren(job: Job): boolean {
   return (
-    job?.step === parentStep + 1 &&
-    !isDurable(job) &&
-    (isOpenState(job.state) || (job.state === 'failed' && job.letter !== 0))
+    !isDurable(job) && (isOpenState(job.state) || (job.state === 'failed' && job.letter !== 0))
   );
 }

@@ -29,6 +29,8 @@ export const SIDE = {
   READER: 'r',
   /** A dependency that has ended or is gone, and whose waiters are yet to be told. */
   ENDED: 'e',
+  /** A parent, and a page of the archive that keeps children beyond their time for it. */
+  KEEPER: 'h',
   /** The hash of a submit's transaction id. */
   ALIAS: 'a',
   /** The hash of the id of a follow-up whose message another job has got. */

@@ -10,6 +10,7 @@ import { KvState } from '../../kv/state.ts';
 import type { FoundInArchive } from '../archive/state.ts';
 import { addSerial, vacate } from '../archive/pages.ts';
 import { copiedHistory } from '../history/chunks.ts';
+import { needsChildren } from '../dependencies/kept-children.ts';
 import { dataBytes, loadData, storeData, withLoadedData, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
 import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
@@ -207,10 +208,17 @@ function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): v
     ? old.places
     : [])
     setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
+  if (needsChildren(old) && !(job?.step === old.step && needsChildren(job)))
+    reviewKeptLater(context, context.state.feature(Jobs).firstEdge(tenant, SIDE.KEEPER, serial));
   const leavesChildren = (end: JobState): boolean =>
     isAbandoned(end) || (end === 'completed' && Boolean(old.history?.openChildren));
   if (job ? job.state !== old.state && leavesChildren(job.state) : isOpenState(old.state))
     cancelDescendantsLater(context, old);
+}
+
+/** Makes a `KEEPER` row due, and after it the later ones of its parent. */
+export function reviewKeptLater(context: PlanContext, key: Uint8Array | undefined): void {
+  if (key !== undefined) setSide(context, key, numbersKey(1), context.state.nowUs);
 }
 
 /** Whether a parent in this state takes its descendants with it. */

@@ -1,0 +1,64 @@
+// Children that outlast their time on disk, because their parent needs them, take no room once it no longer does.
+
+import { expect, test } from 'vitest';
+import { EngineDriver, jobsCommand } from '../../../testing.ts';
+
+const CHILDREN = 50;
+
+/** A backlog of parents has filled the budget. A parent's id is also its partition. */
+function start() {
+  const jobPages = { jobsMax: 16, waitUs: 1_000_000 };
+  const driver = new EngineDriver({ stateBytesMax: 1_000_000, jobPages });
+  driver.checksRows = false;
+  const commandOf = (length: number, fields: (i: number) => object) =>
+    jobsCommand(
+      Array.from({ length }, (_, i) => ({ group: 'g', ...fields(i) })),
+      driver.mintId(length),
+    );
+  let count = 0;
+  const parent = () => ({ id: `p${count}`, partition: `p${count++}` });
+  for (const length of [200, 5]) while (driver.plan(commandOf(length, parent)).kind === 'jobs');
+  const pop = (partition: string, queue = 'q') =>
+    driver.pop({ queue, group: 'g', partition, batch: CHILDREN });
+  const settle = (messages, status = 'completed'): void => {
+    driver.ack(
+      messages.map((it) => ({ ...it, partition: it.partitionNumber, status })),
+      'g',
+    );
+    for (let i = 0; i < 3; i += 1) {
+      driver.wait(2);
+      while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
+        driver.cycle(() => driver.engine.planDue());
+    }
+  };
+  /** Returns false if the step is refused. Its last child fails. */
+  const runStep = (id: string): boolean => {
+    const step = { id, leaseId: pop(id).lease };
+    const children = commandOf(CHILDREN, () => ({ queue: 'c', partition: 'c' }));
+    if (driver.plan({ ...children, step }).kind === 'refused') return false;
+    const { messages } = pop('c', 'c');
+    settle(messages.slice(0, -1));
+    settle(messages.slice(-1), 'dlq');
+    return true;
+  };
+  return { driver, pop, settle, runStep };
+}
+
+test.each(['retried', 'removed'])(
+  'failed pipelines that fill the reserve free it once %s',
+  (end) => {
+    const { driver, pop, settle, runStep } = start();
+    let count = 0;
+    while (runStep(`p${count}`)) count += 1;
+    if (end === 'removed') driver.plan({ kind: 'removeJobs', queue: 'q', olderThanUs: 0 });
+    for (let i = 0; end === 'retried' && i < count; i += 1) {
+      expect(driver.plan({ kind: 'retryJob', id: `p${i}` }).retried).toBe(true);
+      settle([]);
+      settle(pop('c', 'c').messages);
+      settle(pop(`p${i}`).messages);
+    }
+    settle([]);
+    for (let i = 1; i < count; i += 1) expect(runStep(`p${count + i}`)).toBe(true);
+    expect(count).toBeGreaterThan(1);
+  },
+);
