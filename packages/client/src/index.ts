@@ -13,6 +13,8 @@ export { CONSUME_DEFAULTS } from './consume/handler.ts';
 export { POP_DEFAULTS } from './consume/pop.ts';
 export { Ephemeral, EPHEMERAL_QUEUE_NOT_FOUND } from './features/ephemeral.ts';
 export { ConflictError, QueenError } from './errors.ts';
+export { StepError } from './features/tasks/replay.ts';
+export { event, task } from './features/tasks/task.ts';
 export { JsonText } from './input/json-text.ts';
 export { CLIENT_DEFAULTS } from './core/options.ts';
 export { BUFFER_DEFAULTS } from './produce/buffers.ts';
@@ -73,6 +75,24 @@ export type {
 } from './features/jobs/list.ts';
 export type { Child, ChildError, StepEnd, WaitForOptions } from './features/jobs/step.ts';
 export type { SubmitOptions } from './features/jobs/encode.ts';
+export type { StepFailure } from './features/tasks/history.ts';
+export type { HistoryItem } from './features/tasks/timeline.ts';
+export type {
+  Contract,
+  RetryOptions,
+  StepContext,
+  Steps,
+  Stored,
+  Task,
+  TaskContext,
+  TaskEvent,
+  TaskOptions,
+  TaskRef,
+  TaskSubmitOptions,
+  TaskWorker,
+  ThreadOptions,
+  WorkOptions,
+} from './features/tasks/types.ts';
 export type { Kv } from './features/kv/kv.ts';
 export type {
   KvCondition,

@@ -19,7 +19,7 @@ import { createConnection } from './core/connection.ts';
 import { environment } from './core/log.ts';
 import { readSettings } from './core/options.ts';
 import type { QueenOptions } from './core/options.ts';
-import { invalidArgument, QueenError } from './errors.ts';
+import { QueenError } from './errors.ts';
 import { Ephemeral } from './features/ephemeral.ts';
 import { JobHandle } from './features/jobs/handle.ts';
 import { countJobs, listJobs, removeJobs } from './features/jobs/list.ts';
@@ -29,6 +29,8 @@ import type {
   JobPage,
   JobRemovalOptions,
 } from './features/jobs/list.ts';
+import { checkResultOptions } from './features/jobs/result-wait.ts';
+import type { ResultOptions } from './features/jobs/result-wait.ts';
 import type { JobCounts } from './features/jobs/status.ts';
 import { Keys, Tokens } from './features/keys.ts';
 import { Kv } from './features/kv/kv.ts';
@@ -43,12 +45,24 @@ import { Feed } from './features/feed.ts';
 import type { FeedOptions } from './features/feed.ts';
 import { Schedules } from './features/schedules.ts';
 import { StreamAdmin } from './features/stream/stream-admin.ts';
+import { submitTask } from './features/tasks/submit.ts';
+import type {
+  Task,
+  TaskArguments,
+  TaskRef,
+  TaskSubmitOptions,
+  TaskWorker,
+  ThreadOptions,
+  WorkOptions,
+} from './features/tasks/types.ts';
+import { work } from './features/tasks/work.ts';
 import { TimerBuilder } from './features/timers.ts';
 import { Transaction } from './features/transaction.ts';
 import type { ResponseOf } from './http/routes.ts';
 import { bound, knownKeys, listOf, nonEmpty, timestamp } from './input/arguments.ts';
 import { refuseIgnored } from './input/ignored-input.ts';
 import { refuseExtra, refusePartOfGroup } from './input/narrowing.ts';
+import { readSchema } from './input/schema.ts';
 import type { StandardSchema } from './input/schema.ts';
 import { WEB_PLATFORM } from './platform/platform.ts';
 import type { Platform } from './platform/platform.ts';
@@ -235,6 +249,48 @@ export class Queen implements AsyncDisposable {
   }
 
   /**
+   * Stores a job of a task. Concurrent calls share requests, in the order of the calls.
+   *
+   * @example
+   * const job = await queen.submit(fulfil, order, { id: order.id });
+   */
+  submit<Input, Output>(
+    task: TaskRef<Input, Output>,
+    ...[input, options]: TaskArguments<NoInfer<Input>>
+  ): Promise<JobHandle<Output>> {
+    return submitTask(this.#parts, task, input, options);
+  }
+
+  /** Submits a job, and waits for its result. Neither `timeout` nor `signal` cancels the job. */
+  async run<Input, Output>(
+    task: TaskRef<Input, Output>,
+    ...[input, options]: TaskArguments<NoInfer<Input>, TaskSubmitOptions & ResultOptions>
+  ): Promise<Output> {
+    const { timeout, signal, ...rest } = options ?? {};
+    checkResultOptions({ timeout, signal });
+    const job = await submitTask<Output>(this.#parts, task, input, options && rest);
+    return job.result(options && { timeout, signal });
+  }
+
+  /**
+   * Starts a worker for tasks. It gives their queues the options of the definitions.
+   *
+   * @example
+   * await using worker = queen.work([charge, fulfil], { concurrency: 50 });
+   */
+  work(tasks: Task | readonly Task[], options?: WorkOptions): TaskWorker;
+  /**
+   * On Node: runs the tasks that a module exports in threads, and ends a thread at its timeout.
+   *
+   * @example
+   * await using worker = queen.work(new URL('./tasks.js', import.meta.url), { threads: 4 });
+   */
+  work(module: string | { readonly href: string }, options?: ThreadOptions): TaskWorker;
+  work(tasks: unknown, options: WorkOptions & ThreadOptions = {}): TaskWorker {
+    return work(this.#parts.consumers, tasks, options);
+  }
+
+  /**
    * The job with this id, whichever process submitted it. Nothing is sent yet.
    *
    * @example
@@ -408,7 +464,5 @@ function schemaOf(
   options: { readonly schema?: StandardSchema } = {},
 ): StandardSchema | undefined {
   knownKeys(method, options, ['schema']);
-  const { schema } = options;
-  if (schema === undefined || typeof schema['~standard']?.validate === 'function') return schema;
-  throw invalidArgument('schema must be a validator that implements Standard Schema');
+  return readSchema('schema', options.schema);
 }

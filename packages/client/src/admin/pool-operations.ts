@@ -1,5 +1,8 @@
 // The part of `queen.admin` for pools. It needs cluster version 7.
 
+import { findDefinition, TASK_GROUP } from '../features/tasks/definition.ts';
+import { prepareQueue } from '../features/tasks/queues.ts';
+import type { TaskRef } from '../features/tasks/types.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import type { BodyOf, QueryOf } from '../http/routes.ts';
 import { refuseExtra } from '../input/narrowing.ts';
@@ -16,6 +19,15 @@ import type {
 
 /** Groups whose workers are shared fairly by key. */
 export type PoolDefinition = BodyOf<'PUT /api/v1/pools/:pool'>;
+
+type PoolGroup = PoolDefinition['groups'][number];
+
+/** A task stands for its queue and the group of its workers. */
+type WithTasks = Omit<PoolDefinition, 'groups'> & {
+  readonly groups: readonly (
+    TaskRef | (Omit<PoolGroup, 'queue'> & { readonly queue: string | TaskRef })
+  )[];
+};
 
 /** What one key has in place of its pool's `perKey`. For a limit that is absent or null, it has the pool's. */
 export type PoolOverride = BodyOf<'PUT /api/v1/pools/:pool/keys/:key'>;
@@ -35,11 +47,21 @@ export class PoolOperations extends QueueOperations {
    * @example
    * await queen.admin.setPool('llm', { key: '{key}', groups: [{ queue: 'pages' }], perKey: { concurrency: 3 } });
    */
-  async setPool(
-    name: string,
-    definition: PoolDefinition,
-  ): Promise<{ changed: boolean; pool: Pool }> {
-    return this.#http.call('PUT /api/v1/pools/:pool', { params: { pool: name }, body: definition });
+  async setPool(name: string, definition: WithTasks): Promise<{ changed: boolean; pool: Pool }> {
+    const given = definition?.groups;
+    const groups = Array.isArray(given)
+      ? await Promise.all(given.map((it) => this.#groupOf(it)))
+      : given;
+    const body = { ...definition, groups: groups as PoolGroup[] };
+    return this.#http.call('PUT /api/v1/pools/:pool', { params: { pool: name }, body });
+  }
+
+  async #groupOf(given: PoolGroup): Promise<PoolGroup> {
+    const bare = findDefinition(given);
+    const policy = (bare ?? findDefinition(given?.queue))?.policy;
+    if (policy === undefined) return given;
+    await prepareQueue(this.#http, policy);
+    return { group: TASK_GROUP, ...(bare === undefined && given), queue: policy.queue };
   }
 
   async getPool(name: string): Promise<Pool> {

@@ -14,7 +14,7 @@ const PAUSES_KEY = Symbol.for('queen-ts.pausesKey');
 const IS_SHORTENED = Symbol.for('queen-ts.isShortened');
 
 /** The longest wait that the broker accepts: a week. */
-const DELAY_MS_MAX = 604_800_000;
+export const DELAY_MS_MAX = 604_800_000;
 
 /** The broker keeps no more of an error text. */
 const TEXT_LENGTH_MAX = 4096;
@@ -27,7 +27,10 @@ const REPEAT_LENGTH_MAX = 100;
 const ERRORS_MAX = 8;
 
 /** The broker shows what follows this line apart from the message. */
-const STACK_MARK = '\n--- stack ---\n';
+export const STACK_MARK = '\n--- stack ---\n';
+
+/** The errors that have ended the code of a task, and whether each fails its job for good. */
+const OF_TASKS = new WeakMap<object, boolean>();
 
 /** Thrown by a handler to give its message back without counting a failure. */
 export const GIVE_BACK = new QueenError('aborted', 'the message was not handled');
@@ -130,13 +133,20 @@ export function isShortened(error: unknown): boolean {
   return isError(error) && IS_SHORTENED in error;
 }
 
+/** Makes the ack of an error start with its name and code, from which a parent's step gets them. */
+export function taskFailure(thrown: unknown, isFinal = false): Error {
+  const error = isError(thrown) ? thrown : new Error(messageOf(thrown));
+  OF_TASKS.set(error, isFinal);
+  return error;
+}
+
 /** The ack that a thrown value asks for. */
 export function ackOf(error: unknown): {
   readonly status: AckStatus;
   readonly delayMs?: number | undefined;
 } {
   const thrown = error as Partial<Pick<RetryLaterError, 'delayMs'>> & { [ACK_STATUS]?: AckStatus };
-  const status = thrown?.[ACK_STATUS] ?? 'failed';
+  const status = thrown?.[ACK_STATUS] ?? (OF_TASKS.get(thrown) ? 'dlq' : 'failed');
   return { status, delayMs: status === 'retry' ? thrown.delayMs : undefined };
 }
 
@@ -156,7 +166,9 @@ export function stackOf(error: unknown): string {
 
 /** The `error` of an ack. A lone surrogate, also one left by the cut, would make the broker refuse the ack. */
 export function errorText(error: unknown): string {
-  const message = describeError(error);
+  const { name, code } = (error ?? {}) as { name?: string; code?: unknown };
+  const label = `${name}${typeof code === 'string' ? ` [${code}]` : ''}: `;
+  const message = (OF_TASKS.has(error as object) ? label : '') + describeError(error);
   let stack = stackOf(error);
   // A stack repeats the messages, which would leave no room for its frames.
   for (const text of chainOf(error).map(messageOf))
@@ -168,7 +180,7 @@ export function errorText(error: unknown): string {
 }
 
 /** An error, its causes, and the members of an `AggregateError`. */
-function chainOf(error: unknown): unknown[] {
+export function chainOf(error: unknown): unknown[] {
   const chain = new Set([error]);
   for (const it of chain) {
     if (!isError(it)) continue;

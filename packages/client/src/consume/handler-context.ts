@@ -29,6 +29,14 @@ export interface ContextOwner {
   readonly isRecalled: boolean;
 }
 
+/** Is told what happens to the attempt at a job. */
+export interface AttemptListener {
+  /** Twice a second. */
+  onTick(): void;
+  /** The lease is lost, the job has ended, or the client gives up waiting. */
+  onAbort(reason: Error): void;
+}
+
 /** Most handlers never ask for the signal, so it is created on demand. */
 export class Context implements JobContext {
   /** The attempt at a job replaces these. */
@@ -40,6 +48,8 @@ export class Context implements JobContext {
   readonly #owner: ContextOwner | undefined;
   #controller: AbortController | undefined;
   #onProgress: ((value: unknown) => void) | undefined;
+  #attempt: object | undefined;
+  #listener: AttemptListener | undefined;
 
   constructor(owner?: ContextOwner) {
     this.#owner = owner;
@@ -52,8 +62,22 @@ export class Context implements JobContext {
     return end;
   }
 
-  static onProgress(context: Context, listener: (value: unknown) => void): void {
-    context.#onProgress = listener;
+  static attach(context: Context, attempt: object, onProgress: (value: unknown) => void): void {
+    context.#attempt = attempt;
+    context.#onProgress = onProgress;
+  }
+
+  static attemptOf(context: Context): object | undefined {
+    return context.#attempt;
+  }
+
+  /** It costs less than a listener on the signal. */
+  static listen(context: Context, listener: AttemptListener | undefined): void {
+    context.#listener = listener;
+  }
+
+  static listenerOf(context: Context): AttemptListener | undefined {
+    return context.#listener;
   }
 
   static isRecalled(context: Context): boolean {
@@ -73,11 +97,17 @@ export class Context implements JobContext {
 
   abort(reason: QueenError): void {
     (this.#controller ??= new AbortController()).abort(reason);
+    this.#listener?.onAbort(reason);
   }
 }
 
+/** The reason with which a timeout aborts a signal. */
+export function handlerTimeout(timeoutMs: number): QueenError {
+  return new QueenError('handler_timeout', `the handler did not finish within ${timeoutMs} ms`);
+}
+
 interface Timeout {
-  readonly context: Context;
+  readonly context: Pick<Context, 'abort'>;
   readonly timers: Timers;
   readonly timeoutMs: number;
   /** The handler has ignored its signal, and nobody waits for it any more. */
@@ -96,10 +126,7 @@ export async function withTimeout(
   const abandoned = Promise.withResolvers<void>();
   let timeout: QueenError | undefined;
   const expire = (): QueenError => {
-    timeout = new QueenError(
-      'handler_timeout',
-      `the handler did not finish within ${timeoutMs} ms`,
-    );
+    timeout = handlerTimeout(timeoutMs);
     context.abort(timeout);
     return timeout;
   };

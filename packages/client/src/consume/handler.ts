@@ -71,6 +71,8 @@ export const CONSUME_DEFAULTS = Object.freeze({
 export interface WorkerSettings extends PopSettings {
   schema?: StandardSchema | undefined;
   each?: boolean | undefined;
+  /** Its handler runs tasks, which read their history in place of results. */
+  replaysSteps?: boolean | undefined;
   autoAck?: boolean | undefined;
   concurrency?: number | undefined;
   limit?: number | undefined;

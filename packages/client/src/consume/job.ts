@@ -13,7 +13,6 @@ import type { StandardSchema } from '../input/schema.ts';
 import { endsWithin } from '../platform/time.ts';
 import type { Claim, ClaimHolder, Claims } from './claims.ts';
 import { ackOf, describeError, GIVE_BACK, isShortened, stackOf } from './failure.ts';
-import type { GroupPauses } from './group-pauses.ts';
 import { Context, UNWIND_MS, withTimeout } from './handler-context.ts';
 import type { ContextOwner } from './handler-context.ts';
 import type { Handler } from './handler.ts';
@@ -39,7 +38,6 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly handler: Handler<never>;
   readonly lastTries: LastTries;
   readonly retryWaits: RetryWaits;
-  readonly pauses: GroupPauses;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
   /** Adds or removes a handler that runs on after its cancellation. */

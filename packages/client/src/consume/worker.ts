@@ -5,6 +5,7 @@ import { invalidArgument, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { sleep } from '../platform/time.ts';
 import type { Delivery } from './attempts.ts';
+import type { Listeners } from './events.ts';
 import type { Handler, WorkerSettings } from './handler.ts';
 import { EMPTY_PAUSE_MS, JobOwner, newWorkerId } from './job-owner.ts';
 import type { WorkerServices } from './job-owner.ts';
@@ -58,8 +59,13 @@ export class Worker extends JobOwner implements SlotsHost {
   #hasPrefetched = false;
   #isPumpDue = false;
 
-  constructor(services: WorkerServices, settings: WorkerSettings, handler: Handler<never>) {
-    super(services, settings, handler);
+  constructor(
+    services: WorkerServices,
+    settings: WorkerSettings,
+    handler: Handler<never>,
+    listeners?: Listeners,
+  ) {
+    super(services, settings, handler, listeners);
     this.#polling = new Polling(services.connection.platform);
     this.#slots = new Slots(this, services.connection.settings.timers);
     this.ended = new Promise((resolve) => (this.#finish = resolve));

@@ -9,6 +9,7 @@ import type { MessageHeaders } from '../input/headers.ts';
 /** `SpanKind` and `SpanStatusCode` of the API. */
 const PRODUCER = 3;
 const CONSUMER = 4;
+const INTERNAL = 0;
 const ERROR = 2;
 
 /** Links of one span: the default limit of OpenTelemetry SDKs. */
@@ -19,6 +20,8 @@ const FIELD_LENGTH_MAX = 2048;
 
 /** After its signal has aborted with one of these codes, a handler is expected to throw. */
 const CALLED_OFF = ['job_cancelled', 'close_timeout'];
+
+const JOB_ID = 'messaging.queen.job.id';
 
 type Attributes = Record<string, string | number>;
 
@@ -115,12 +118,13 @@ export class Telemetry {
     const links = contexts
       .flatMap((it) => trace.getSpanContext(it) ?? [])
       .map((it) => ({ context: it }));
-    const { id, partition, consumerGroup } = messages[0]!;
+    const { id, partition, consumerGroup, jobId } = messages[0]!;
     const attributes = {
       ...attributesOf('process', queue, messages.length),
       ...(consumerGroup !== '__QUEUE_MODE__' && { 'messaging.consumer.group.name': consumerGroup }),
       'messaging.destination.partition.id': partition,
       ...(messages.length === 1 && { 'messaging.message.id': id }),
+      ...(messages.length === 1 && jobId !== undefined && { [JOB_ID]: jobId }),
     };
     const name = queue === undefined ? 'process' : `process ${queue}`;
     const span = this.#start(name, { kind: CONSUMER, attributes, links }, parent);
@@ -138,6 +142,36 @@ export class Telemetry {
       end(span, isGivenBack || isCalledOff ? undefined : (error ?? 'the handler threw nothing'));
       throw error;
     }
+  }
+
+  /** Makes the function that runs each attempt at a step in a child of the span of the job's handler, if that has one. */
+  stepTracer(
+    message: Message,
+  ): ((step: string, attempt: number, call: () => unknown) => Promise<unknown>) | undefined {
+    if (!this.#spans.has(message)) return undefined;
+    const { context, trace } = this.#api;
+    const parent = context.active();
+    return async (step, attempt, call) => {
+      const attributes = {
+        [JOB_ID]: message.jobId,
+        'messaging.queen.step.name': step,
+        'messaging.queen.step.attempt': attempt,
+      };
+      // The count of a repeated name would give every span a name of its own.
+      const span = this.#start(
+        `step ${step.replace(/#\d+$/, '')}`,
+        { kind: INTERNAL, attributes },
+        parent,
+      );
+      try {
+        const result = await context.with(trace.setSpan(parent, span), call);
+        end(span);
+        return result;
+      } catch (error) {
+        end(span, error ?? 'the step threw nothing');
+        throw error;
+      }
+    };
   }
 
   /** Marks the span of a message's handler as failed, for an error that is not thrown on. */

@@ -1,6 +1,7 @@
 // Schedules: messages that the broker appends again and again, by a cron expression or at an interval.
 
 import type { ScheduleDetail, ScheduleList, ScheduleResult } from '../admin/responses.ts';
+import { invalidArgument } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { identifier, knownKeys, nonEmpty, durationMs } from '../input/arguments.ts';
@@ -9,6 +10,9 @@ import { refuseExtra } from '../input/narrowing.ts';
 import { readPriority } from '../input/priority.ts';
 import { encodePayload } from '../produce/items.ts';
 import type { PushEnvelope } from '../produce/push-types.ts';
+import { findDefinition, PLAIN_SUBMITTER, readJob } from './tasks/definition.ts';
+import { prepareQueue } from './tasks/queues.ts';
+import type { TaskRef } from './tasks/types.ts';
 
 const OPTION_NAMES = [
   'queue',
@@ -26,9 +30,10 @@ const OPTION_NAMES = [
 
 /** What a schedule sends, and when: by `cron` or by `every`. */
 export type ScheduleOptions<T = unknown> = {
-  readonly queue: string;
+  /** With a task, each run is a job of it, which is not debounced. */
+  readonly queue: string | TaskRef<T>;
   /** Any JSON value of at most 64 KiB. */
-  readonly payload: T;
+  readonly payload: NoInfer<T>;
   readonly partition?: string | number | undefined;
   /** Each run also gets `scheduled-for`, the time for which it was due. */
   readonly headers?: PushEnvelope['headers'];
@@ -80,9 +85,16 @@ export class Schedules {
    */
   async put<T>(name: string, options: ScheduleOptions<T>): Promise<ScheduleResult> {
     knownKeys('schedules.put()', options, OPTION_NAMES);
-    const { partition, cron, timezone, every, missed, skipIfUnfinished, job } = options;
+    const { cron, timezone, every, missed, skipIfUnfinished } = options;
+    const task = findDefinition(options.queue);
+    if (task !== undefined && (options.partition !== undefined || options.job === false))
+      throw invalidArgument(
+        'a task has jobs, and chooses their partition: remove job and partition',
+      );
+    const run = task && readJob(task, options.payload, undefined, PLAIN_SUBMITTER);
+    const { queue, partition } = run ?? options;
     const fields = JSON.stringify({
-      queue: nonEmpty('queue', options.queue),
+      queue: nonEmpty('queue', queue),
       partition: partition === undefined ? undefined : identifier('partition', partition),
       headers: readHeaders(options.headers),
       priority: readPriority(options.priority),
@@ -91,9 +103,13 @@ export class Schedules {
       everyMs: typeof every === 'string' ? Math.round(durationMs('every', every)) : every,
       missed,
       skipIfUnfinished,
-      job,
+      job: run === undefined ? options.job : true,
     });
-    const body = `${fields.slice(0, -1)},"payload":${encodePayload(options.payload)}}`;
+    const body = `${fields.slice(0, -1)},"payload":${run?.payload ?? encodePayload(options.payload)}}`;
+    if (task !== undefined) {
+      await run!.validation;
+      await prepareQueue(this.#http, task.policy);
+    }
     return this.#http.send<ScheduleResult>({
       method: 'PUT',
       path: api`/schedules/${name}`,

@@ -30,6 +30,11 @@ import type { KvOnceOptions, KvOperation, KvPrecondition, KvStepResult } from '.
 import { CURRENT_TENURE } from './locks/lock.ts';
 import type { Lock } from './locks/lock.ts';
 import type { Tenure } from './locks/tenure.ts';
+import { encodeTaskJob, findDefinition, readJob } from './tasks/definition.ts';
+import type { Definition } from './tasks/definition.ts';
+import { prepareQueue } from './tasks/queues.ts';
+import { submitterOf } from './tasks/submit.ts';
+import type { TaskArguments, TaskRef, TaskSubmitOptions } from './tasks/types.ts';
 import { TransactionTimer } from './timers.ts';
 import { isJobMessage, markFinal, runningJobs } from './jobs/own-acks.ts';
 
@@ -131,7 +136,7 @@ export class Transaction {
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
   readonly #riders = new Map<RiderName | 'jobs', string[]>();
-  readonly #validations: (() => Promise<void> | undefined)[] = [];
+  readonly #validations: (() => Promise<unknown> | undefined)[] = [];
   /** By their position in `kv`, the operations whose caller has not said what a lost condition means. */
   readonly #assumed = new Map<number, KvOperation>();
   readonly #guarded: Tenure[] = [];
@@ -169,11 +174,19 @@ export class Transaction {
     return this;
   }
 
+  /** Begins the submit of a task's job. Its id is in the `jobs` of the commit. */
+  queue<Input>(task: TaskRef<Input>): { submit(...job: TaskArguments<Input>): Transaction };
   /** Begins a push. With a `schema`, an invalid payload makes `commit()` reject and send nothing. */
   queue<T = unknown>(
     name: string,
-    options: { readonly schema?: StandardSchema<T, unknown> } = {},
-  ): TransactionQueue<T> {
+    options?: { readonly schema?: StandardSchema<T, unknown> },
+  ): TransactionQueue<T>;
+  queue<T>(name: string | TaskRef, options: { readonly schema?: StandardSchema } = {}): unknown {
+    const task = findDefinition(name);
+    if (task !== undefined) {
+      refuseIgnored('queue() with a task', options, []);
+      return { submit: this.#submitTask.bind(this, task) };
+    }
     const queue = nonEmpty('the queue name', name);
     refuseIgnored('queue()', options, ['schema']);
     const { schema } = options;
@@ -227,6 +240,17 @@ export class Transaction {
   /** Adds one element of `kv`, `timers` or `positions`, in the form that the HTTP API takes. */
   addRider(rider: RiderName, operation: object): this {
     return this.#addText(rider, encodeOperation(operation));
+  }
+
+  #submitTask(task: Definition, input: unknown, options?: TaskSubmitOptions): this {
+    const { http, settings, telemetry } = this.#parts.connection;
+    const job = readJob(task, input, options, submitterOf(settings));
+    this.#addText('jobs', encodeTaskJob(job, job.id, telemetry?.activeHeaders()));
+    this.#validations.push(
+      () => job.validation,
+      () => prepareQueue(http, task.policy),
+    );
+    return this;
   }
 
   #addKv(operation: KvOperation): this {

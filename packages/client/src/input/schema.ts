@@ -1,7 +1,7 @@
 // Payload validation through Standard Schema, the interface that Zod, Valibot, ArkType and others
 // implement. It is declared here so that the package needs no dependency.
 
-import { QueenError } from '../errors.ts';
+import { invalidArgument, QueenError } from '../errors.ts';
 
 /** Issues that an error message names; `results` of the error has them all. */
 const ISSUES_SHOWN_MAX = 5;
@@ -25,6 +25,15 @@ export interface StandardSchema<Input = unknown, Output = Input> {
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };
+}
+
+/** Returns `schema` if it is one, or undefined. */
+export function readSchema(
+  name: string,
+  schema: StandardSchema | undefined,
+): StandardSchema | undefined {
+  if (schema === undefined || typeof schema?.['~standard']?.validate === 'function') return schema;
+  throw invalidArgument(`${name} must be a validator that implements Standard Schema`);
 }
 
 /** The error for a payload that has `issues`. */

@@ -5,6 +5,8 @@ import type { OpenTelemetryApi } from '../core/telemetry.ts';
 import { invalidArgument, QueenError } from '../errors.ts';
 import { encodeJob } from '../features/jobs/encode.ts';
 import type { SubmitOptions } from '../features/jobs/encode.ts';
+import { findDefinition, PLAIN_SUBMITTER, readJob } from '../features/tasks/definition.ts';
+import type { TaskArguments, TaskRef, TaskSubmitOptions } from '../features/tasks/types.ts';
 import { durationMs, knownKeys, nonEmpty } from '../input/arguments.ts';
 import { defaultPartition, readPriority } from '../input/priority.ts';
 import { mintJobId } from '../platform/ids.ts';
@@ -52,6 +54,8 @@ const SUBMIT_OPTIONS = [
   'priority',
 ];
 
+const TASK_OPTIONS = ['id', 'delay', 'deliverAt', 'priority', 'dependsOn'];
+
 export interface OutboxOptions {
   /** A name or `schema.name`. Default: `queen_outbox` in a schema of its own, or where it already exists. */
   readonly table?: string | undefined;
@@ -75,6 +79,8 @@ export interface OutboxSubmitOptions extends Omit<
 
 /** One of several messages or jobs that a call adds. */
 export type OutboxRow<Options> = Options & { readonly queue: string; readonly payload: unknown };
+
+type OutboxTaskOptions = Omit<TaskSubmitOptions, 'key'>;
 
 type Sent = { readonly transactionId: string };
 type Submitted = { readonly id: string };
@@ -146,10 +152,23 @@ export class Outbox {
   }
 
   /** Adds jobs in their order, with one `INSERT`. */
-  submit(
+  submit<Inputs extends readonly unknown[]>(
     connection: AnyDatabase,
-    jobs: readonly OutboxRow<OutboxSubmitOptions>[],
+    jobs: {
+      readonly [At in keyof Inputs]:
+        | OutboxRow<OutboxSubmitOptions>
+        | (OutboxTaskOptions & {
+            readonly queue: TaskRef<Inputs[At]>;
+            readonly payload: NoInfer<Inputs[At]>;
+          });
+    },
   ): Promise<Submitted[]>;
+  /** Adds the job of a task. Its queue gets its options from the task's workers. */
+  submit<Input>(
+    connection: AnyDatabase,
+    task: TaskRef<Input>,
+    ...job: TaskArguments<NoInfer<Input>, OutboxTaskOptions>
+  ): Promise<Submitted>;
   /** Like {@link send}, for a job. The broker knows its id once the relay has sent the row. */
   submit(
     connection: AnyDatabase,
@@ -160,15 +179,21 @@ export class Outbox {
   async submit(connection: AnyDatabase, ...input: unknown[]): Promise<Submitted | Submitted[]> {
     const query = transactionQueryOf(connection);
     const submitted: Submitted[] = [];
-    const rows = readRows<OutboxSubmitOptions>('submit()', input, SUBMIT_OPTIONS).map((row) => {
-      const { queue, payload, group, headers, ...rest } = row;
-      const id = mintJobId();
+    const validations: Promise<unknown>[] = [];
+    const rows = readRows<OutboxSubmitOptions & { readonly id?: string }>(
+      'submit()',
+      input,
+      SUBMIT_OPTIONS,
+      validations,
+    ).map((row) => {
+      const { queue, payload, group, headers, id = mintJobId(), ...rest } = row;
       submitted.push({ id });
       const text = encodeJob({ id, queue, partition: undefined, group }, 'null', rest, undefined);
       const { partition, ...fields } = JSON.parse(text) as { partition?: string };
       const job = { ...fields, queue: undefined, payload: undefined };
       return this.#newRow({ queue, payload, partition, headers, priority: row.priority }, job);
     });
+    if (validations.length > 0) await Promise.all(validations);
     await insertRows(query, this.#table, rows);
     return Array.isArray(input[0]) ? submitted : submitted[0]!;
   }
@@ -237,13 +262,24 @@ export class Outbox {
   }
 }
 
-/** Reads the arguments of a call with one row, or with a list of them. */
+/** Reads the arguments of a call with one row, or with a list of them. With `validations`, it takes tasks too. */
 function readRows<Options>(
   method: string,
   input: readonly unknown[],
   known: readonly string[],
+  validations?: Promise<unknown>[],
 ): OutboxRow<Options>[] {
   const read = (queue: unknown, payload: unknown, options: object): OutboxRow<Options> => {
+    const task = validations && findDefinition(queue);
+    if (task !== undefined) {
+      if (task.debounce !== undefined)
+        throw invalidArgument('the outbox cannot debounce: submit this task with queen.submit()');
+      checkOptions(method, options, TASK_OPTIONS);
+      const { id, partition, ...job } = readJob(task, payload, options, PLAIN_SUBMITTER);
+      if (job.validation !== undefined) validations!.push(job.validation);
+      const row = { ...job.options, id, partition, queue: job.queue, payload: payload ?? null };
+      return row as unknown as OutboxRow<Options>;
+    }
     checkOptions(method, options, known);
     return { ...(options as Options), queue: nonEmpty('the queue name', queue), payload };
   };

@@ -1,11 +1,13 @@
 // The platform on Node: keep-alive connections, and graceful shutdown on signals.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { hostname } from 'node:os';
 // Not the global one, so that a test's fake timers do not stall requests.
 import { setImmediate } from 'node:timers';
 import zlib from 'node:zlib';
 import { nodeTransport } from '../http/node-transport.ts';
 import { onShutdown } from './node-signals.ts';
+import { NODE_THREADS } from './node-threads.ts';
 import { isPermitted } from './permissions.ts';
 import type { Platform } from './platform.ts';
 import { inMicrotask } from './time.ts';
@@ -21,7 +23,30 @@ export const NODE_PLATFORM: Platform = {
   compress: 'zstdCompressSync' in zlib ? compress : undefined,
   onShutdown,
   processName: () => `${host()}:${process.pid}`,
+  steps: { whenSettled, scope: new AsyncLocalStorage<symbol>() },
+  threads: NODE_THREADS,
 };
+
+let unsettled: (() => void)[] = [];
+let hasImmediate = false;
+
+/** All callers share one tick. Fake timers may hold that back, so an immediate stands in for it. */
+function whenSettled(callback: () => void): void {
+  if (unsettled.push(callback) > 1) return;
+  inMicrotask(() => process.nextTick(settle));
+  if (hasImmediate) return;
+  hasImmediate = true;
+  setImmediate(() => {
+    hasImmediate = false;
+    settle();
+  });
+}
+
+function settle(): void {
+  const callbacks = unsettled;
+  unsettled = [];
+  for (const callback of callbacks) callback();
+}
 
 function host(): string {
   const mayRead = isPermitted({ name: 'sys', kind: 'hostname' });

@@ -15,6 +15,33 @@ export interface Shutdown {
   close(timeoutMillis: number): Promise<void>;
 }
 
+/** What the steps of a task need. */
+export interface StepSupport {
+  /** Calls `callback` once no promise continuation is left to run. */
+  readonly whenSettled: (callback: () => void) => void;
+  /** Like `AsyncLocalStorage`. Without that, it knows only the calls that `fn` makes before it returns. */
+  readonly scope: {
+    run<Argument>(store: symbol, fn: (argument: Argument) => unknown, argument: Argument): unknown;
+    getStore(): unknown;
+  };
+}
+
+/** A thread that runs tasks. */
+export interface Thread {
+  postMessage(message: unknown): void;
+  terminate(): Promise<unknown>;
+}
+
+/** Starts threads that serve the tasks of a module. */
+export interface Threads {
+  coreCount(): number;
+  start(
+    url: string,
+    onMessage: (message: unknown) => unknown,
+    onEnd: (cause: unknown) => void,
+  ): Thread;
+}
+
 /** The services of the runtime. */
 export interface Platform {
   /** The transport of a client that was given no `fetch`. */
@@ -32,18 +59,40 @@ export interface Platform {
   readonly processName?: (() => string) | undefined;
   /** Undefined where the runtime has no Zstandard. */
   readonly compress?: Compress | undefined;
+  readonly steps: StepSupport;
+  readonly threads?: Threads | undefined;
 }
 
 /** Promise continuations that may run before a deferred callback where there is no `setImmediate`. */
 const DEFER_MICROTASKS = 8;
 
+/** The same for the code of a task, which may pass a result through many async functions. */
+const SETTLE_MICROTASKS = 256;
+
+let store: symbol | undefined;
+
+/** A timer would be throttled in a background tab. */
+function afterMicrotasks(count: number, callback: () => void): void {
+  queueMicrotask(count === 0 ? callback : () => afterMicrotasks(count - 1, callback));
+}
+
 /** Browsers, and every other runtime that has `fetch`. */
 export const WEB_PLATFORM: Platform = {
   createTransport: (settings) => fetchTransport((url, init) => fetch(url, init), settings),
-  defer(callback) {
-    // A timer would be throttled in a background tab.
-    const hop = (left: number): void => queueMicrotask(left === 0 ? callback : () => hop(left - 1));
-    hop(DEFER_MICROTASKS);
+  defer: (callback) => afterMicrotasks(DEFER_MICROTASKS, callback),
+  steps: {
+    whenSettled: (callback) => afterMicrotasks(SETTLE_MICROTASKS, callback),
+    scope: {
+      getStore: () => store,
+      run(own, fn, argument) {
+        store = own;
+        try {
+          return fn(argument);
+        } finally {
+          store = undefined;
+        }
+      },
+    },
   },
   onShutdown: () => () => {},
 };

@@ -4,6 +4,7 @@
 import { ackItem } from '../../consume/acks.ts';
 import type { Claim, Claims } from '../../consume/claims.ts';
 import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/failure.ts';
+import type { GroupPauses } from '../../consume/group-pauses.ts';
 import { Context, refuseStep } from '../../consume/handler-context.ts';
 import { mayStillAck } from '../../consume/message-acks.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
@@ -26,7 +27,7 @@ const DEPENDENCIES_HEADER = 'queen-job-dependencies';
 const LINK_HEADER = 'queen-link';
 
 /** An attempt makes its first request after this time, and sends its progress at most this often. */
-const TICK_MS = 500;
+export const TICK_MS = 500;
 
 /** After the handler's own ack, the broker awaits the result for a minute from the latest report. */
 const HEARTBEAT_MS = 5000;
@@ -34,21 +35,21 @@ const HEARTBEAT_MS = 5000;
 /** For so long after a pop or a read, jobs start without asking whether they were cancelled. */
 const FRESH_MS = 250;
 
-const RETRY_MS = 1000;
+export const RETRY_MS = 1000;
 
 /** These refusals of children last until there is room or an operator acts, and each attempt repeats the step. */
-const NO_ROOM = new Set([
+export const NO_ROOM = new Set([
   'state_full',
   'quota_exceeded',
   'storage_quota_exceeded',
   'feature_gated',
 ]);
-const NO_ROOM_RETRY_MS = 10_000;
+export const NO_ROOM_RETRY_MS = 10_000;
 
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
 export const CANCELLED = Symbol('cancelled');
 
-/** What it resolves with when the job waits for children. The broker has taken its message back. */
+/** What it resolves with when the job waits for children or for a step. The broker has taken its message back. */
 export const SUSPENDED = Symbol('suspended');
 
 type ResultPage = ResponseOf<'GET /api/v1/jobs/:jobId/results'>;
@@ -57,6 +58,7 @@ type ResultPage = ResponseOf<'GET /api/v1/jobs/:jobId/results'>;
 export interface AttemptHost extends AckHost {
   readonly claims: Claims;
   readonly jobRoutes: Jobs;
+  readonly pauses: GroupPauses;
 }
 
 /** What the attempts at the jobs of one claim know about cancellations, and since when. */
@@ -65,6 +67,13 @@ export interface Cancellations {
   /** The position in the claim up to which they are known. */
   knownTo: number;
   ids: ReadonlySet<string> | undefined;
+}
+
+/** A job with steps must run again after its cancellation, so that it can compensate. */
+function mustNotStart({ jobStep }: Message, status: JobStatus | undefined): boolean {
+  return (
+    status?.state === 'cancelled' || (jobStep === undefined && status?.cancelRequested === true)
+  );
 }
 
 /** One call of the handler for a message that names a job. */
@@ -113,7 +122,7 @@ export class Attempt {
     const progress = (value: unknown): void => void (this.#progress = memberOf('progress', value));
     const waitFor: Context['waitFor'] = (children, options) =>
       (this.#stepEnd = new StepEnd(this.#host.connection, children, options));
-    Context.onProgress(this.#context, progress);
+    Context.attach(this.#context, this, progress);
     this.#context.waitFor = waitFor;
     this.#claim.runningJob = this.#message;
     runningJobs.set(this.#message, this.#host.claims);
@@ -136,11 +145,20 @@ export class Attempt {
       this.#endWait?.();
       this.#endInterrupt?.();
     }
+    if (result === SUSPENDED) return result;
     if (this.#isCancelled) return CANCELLED;
     if (this.#stepEnd !== undefined) return this.#endStep(result);
     const storing = this.complete(result);
     if (storing !== undefined) await storing;
     return this.#isCancelled ? CANCELLED : result;
+  }
+
+  get host(): AttemptHost {
+    return this.#host;
+  }
+
+  get claim(): Claim {
+    return this.#claim;
   }
 
   get #isAcked(): boolean {
@@ -151,8 +169,9 @@ export class Attempt {
   #isReady(known: Cancellations): boolean {
     return (
       known.ids?.has(this.#id) !== true &&
-      this.#message.headers?.[DEPENDENCIES_HEADER] === undefined &&
-      this.#message.jobStep === undefined &&
+      (this.#host.settings.replaysSteps === true ||
+        (this.#message.headers?.[DEPENDENCIES_HEADER] === undefined &&
+          this.#message.jobStep === undefined)) &&
       this.#isFresh(known)
     );
   }
@@ -166,13 +185,15 @@ export class Attempt {
     const { from } = this.#span;
     const isPlain = !this.#isJob;
     if (!isPlain && !this.#isFresh(known)) {
-      const ids = this.#claim.messages.slice(from, from + JOBS_MAX).flatMap((it) => it.jobId ?? []);
+      const jobs = this.#claim.messages.slice(from, from + JOBS_MAX).filter((it) => it.jobId);
+      const ids = jobs.map((it) => it.jobId!);
       const statuses = await Promise.all(ids.map((id) => jobRoutes.read(id)));
-      known.ids = new Set(ids.filter((_, i) => statuses[i]?.state === 'cancelled'));
+      known.ids = new Set(ids.filter((_, i) => mustNotStart(jobs[i]!, statuses[i])));
       known.knownAtMs = connection.http.now();
       known.knownTo = from + JOBS_MAX;
     }
     this.#isCancelled = known.ids?.has(this.#id) === true && !isPlain;
+    if (this.#host.settings.replaysSteps) return;
     const { headers, jobStep } = this.#message;
     if (!this.#isCancelled && jobStep !== undefined) return this.#loadResults();
     if (this.#isCancelled || headers?.[DEPENDENCIES_HEADER] === undefined) return;
@@ -234,6 +255,7 @@ export class Attempt {
   #scheduleTick(): void {
     this.#cancelTick = this.#host.connection.settings.timers.schedule(TICK_MS, () => {
       if (this.#claim.loss !== undefined && (!this.#isAcked || this.#host.isStopping)) return;
+      if (this.#isJob) Context.listenerOf(this.#context)?.onTick();
       this.#sending ??= this.#tick().then(() => (this.#sending = undefined));
       this.#scheduleTick();
     });
@@ -279,6 +301,12 @@ export class Attempt {
     }
   }
 
+  /** Sends the progress that the broker does not have yet. Never rejects. */
+  async storeProgress(): Promise<void> {
+    await this.#sending;
+    await this.#sendProgress();
+  }
+
   /** Stores the last progress, and finds a cancellation that is too recent for the wait: such a job does not fail. */
   async #beforeFailure(): Promise<void> {
     // After the handler's own ack, the job waits for a result that will not come.
@@ -287,8 +315,7 @@ export class Attempt {
         this.#log('warn', 'an acked job was not completed', error),
       );
     if (this.#isCancelled || !this.#claim.isHeld) return;
-    await this.#sending;
-    await this.#sendProgress();
+    await this.storeProgress();
     try {
       if (!this.#isJob) return;
       this.#isCancelled ||= (await this.#host.jobRoutes.read(this.#id))?.state === 'cancelled';

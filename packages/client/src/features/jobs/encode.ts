@@ -43,7 +43,11 @@ const OPTIONS = [
 /** The broker's limit for a TTL. */
 const SECONDS_MAX = 100 * 365 * 86_400;
 
-type JobDestination = Destination & { readonly id?: string; readonly group: string | undefined };
+type JobDestination = Destination & {
+  readonly id?: string | undefined;
+  readonly group: string | undefined;
+  readonly maxDelayMs?: number | undefined;
+};
 type TraceContext = Parameters<typeof withTraceContext>[1];
 
 /** Most jobs differ from the one before only in id, partition and payload. `text` has the other members. */
@@ -128,6 +132,7 @@ function membersOf(
     key: key === undefined ? undefined : identifier('key', key),
     followUp: followUp || undefined,
     delayMs: delay === undefined ? undefined : delayMsOf(delay),
+    maxDelayMs: destination.maxDelayMs,
     dependsOn: dependsOn === undefined ? undefined : idsOf(dependsOn),
     ttlSeconds: ttl === undefined ? undefined : secondsOf('ttl', ttl),
     keepSeconds: keep === undefined ? undefined : secondsOf('keep', keep),

@@ -2,10 +2,17 @@
 
 import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument } from '../../errors.ts';
-import { knownKeys, nonEmpty } from '../../input/arguments.ts';
+import { identifier, knownKeys, nonEmpty } from '../../input/arguments.ts';
+import { payloadParser } from '../../input/exact-json.ts';
+import { checkOptions, encodeValue } from '../tasks/definition.ts';
+import type { Entry } from '../tasks/history.ts';
+import { readEvent } from '../tasks/steps.ts';
+import { timelineOf } from '../tasks/timeline.ts';
+import type { HistoryItem } from '../tasks/timeline.ts';
+import type { TaskArguments, TaskEvent } from '../tasks/types.ts';
 import { readAlone, ResultWait } from './result-wait.ts';
 import type { ResultOptions } from './result-wait.ts';
-import { jobNotFound } from './status.ts';
+import { isOpen, jobNotFound } from './status.ts';
 import type { JobStatus } from './status.ts';
 
 const ID_LENGTH_MAX = 128;
@@ -60,9 +67,48 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
+   * Gives the job an event, which is kept until a step takes it. One with an `id` counts once. Rejects with `job_ended`.
+   *
+   * @example
+   * await queen.job(order.id).sendEvent(approval, { by: 'ada' });
+   */
+  async sendEvent<Input>(
+    event: TaskEvent<Input, unknown>,
+    ...[data, options = {}]: TaskArguments<
+      NoInfer<Input>,
+      { readonly id?: string | number | undefined }
+    >
+  ): Promise<void> {
+    const { connection, consumers } = this.#parts;
+    const { name, schema } = readEvent('sendEvent()', event);
+    checkOptions('sendEvent()', options, ['id']);
+    const id = options.id === undefined ? undefined : identifier('id', options.id);
+    const { payload, validation } = encodeValue(
+      schema,
+      data,
+      payloadParser(connection.settings.parseJson),
+    );
+    if (validation !== undefined) await validation;
+    await consumers.jobRoutes.sendEvent(this.id, name, payload, id);
+  }
+
+  /** The steps and events of a task's job so far, oldest first. */
+  async history(): Promise<HistoryItem[]> {
+    let entries: Entry[] = [];
+    for (;;) {
+      const page = await this.#parts.consumers.jobRoutes.call('GET /api/v1/jobs/:jobId/history', {
+        params: { jobId: this.id },
+        query: { from: entries.length },
+      });
+      entries = entries.concat(page.entries as readonly unknown[] as Entry[]);
+      if (entries.length >= page.length || page.entries.length === 0) return timelineOf(entries);
+    }
+  }
+
+  /**
    * Ends the job and its open descendants: it does not start any more, and a running handler's `signal` aborts. Resolves with whether the job is
    * cancelled now, which is false if it had ended in another way. `force` also ends the lease that holds it,
-   * so its partition does not wait for a worker that is gone.
+   * so its partition does not wait for a worker that is gone. Without it, the code of a task may first compensate.
    */
   async cancel(options: { readonly force?: boolean | undefined } = {}): Promise<boolean> {
     knownKeys('cancel()', options, ['force']);
@@ -73,13 +119,14 @@ export class JobHandle<Result = unknown> {
       params: { jobId: this.id },
       query: { force: force || undefined },
     });
-    return job.state === 'cancelled';
+    return job.state === 'cancelled' || (isOpen(job.state) && job.cancelRequested === true);
   }
 
   /**
    * Runs a failed job again, which is then `waiting`. Of a parent that failed with children, only those run again.
    * `dependents` also opens the jobs again that failed with this one. False if the job has not failed, has lost its
-   * message, has a failed dependency, or an open job has its key.
+   * message, has a failed dependency, or an open job has its key. A task goes on at the step that has failed. If later
+   * steps have run, it rejects with `job_not_retryable`.
    */
   async retry(options: { readonly dependents?: boolean | undefined } = {}): Promise<boolean> {
     knownKeys('retry()', options, ['dependents']);

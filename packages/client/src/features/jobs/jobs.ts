@@ -7,6 +7,7 @@ import type { BatchEntry } from '../../http/batcher.ts';
 import type { Sending } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
 import type { BodyOf, CallArguments, ResponseOf, Route } from '../../http/routes.ts';
+import { withMember } from '../../input/json-text.ts';
 import { callScope, scopedSender } from '../../platform/isolation.ts';
 import type { Sender } from '../../platform/isolation.ts';
 import { JOBS_MAX, responseParser } from './status.ts';
@@ -20,14 +21,36 @@ export interface Submitted {
   readonly created: boolean;
 }
 
-type SubmitResult = Submitted | { readonly error: string; readonly code: string };
+interface Refusal {
+  readonly error: string;
+  readonly code: string;
+}
+
+type SubmitResult = Submitted | Refusal;
+
+/** What the holder of a job adds to its history. `entries` are JSON. */
+export interface StepsRequest {
+  /** How many entries the worker knows. */
+  readonly from: number;
+  readonly entries: readonly string[];
+  readonly dueMs?: number | undefined;
+  readonly suspend: boolean;
+}
+
+/** Without `entries`, the history has grown by exactly those that were stored. */
+export interface StepsResponse {
+  readonly status: 'stored' | 'suspended' | 'behind' | 'read';
+  readonly length: number;
+  readonly clockMs: number;
+  readonly entries?: readonly unknown[];
+}
 
 /** The size of the entries that have no result yet. */
 interface Pending {
   bytes: number;
 }
 
-/** `text` is the JSON of a job to submit, or the id of one to read. */
+/** `text` is the JSON of a job to submit or of its steps, or the id of one to read. */
 class Entry<Result> implements BatchEntry<Result> {
   readonly text: string;
   readonly size: number;
@@ -57,19 +80,30 @@ class Entry<Result> implements BatchEntry<Result> {
   }
 }
 
+/** It rejects if the broker refuses its item. */
+class StepsEntry extends Entry<StepsResponse> {
+  override resolve(results: readonly StepsResponse[], at: number): void {
+    const { code, error } = results[at] as Partial<Refusal>;
+    if (code === undefined) super.resolve(results, at);
+    else this.reject(new QueenError(code, error!));
+  }
+}
+
 /** The job routes of one client. */
 export class Jobs {
   readonly #connection: Connection;
   readonly #parseJson: (text: string) => unknown;
   readonly #submits: Sender<Entry<SubmitResult>>;
   readonly #reads: Sender<Entry<JobStatus | undefined>>;
+  readonly #steps: Sender<Entry<StepsResponse>>;
   #latest: { readonly scope: string; readonly subscriptions: Subscription[] } | undefined;
   readonly #pendingSubmits: Pending = { bytes: 0 };
 
   constructor(connection: Connection) {
     this.#connection = connection;
     this.#parseJson = responseParser(connection);
-    this.#submits = this.#sender((texts) => this.#submitAll(texts));
+    this.#submits = this.#sender((texts) => this.#postAll(api`/jobs`, texts));
+    this.#steps = this.#sender((texts) => this.#postAll(api`/jobs/steps`, texts));
     this.#reads = this.#sender((ids) => this.#readAll(ids));
   }
 
@@ -100,6 +134,31 @@ export class Jobs {
       throw new QueenError('backpressure', message, { retryable: true });
     }
     return add(this.#submits, text, pending);
+  }
+
+  /** Stores or reads entries of a job's history. A repeat is safe. */
+  steps(id: string, token: string, request: StepsRequest): Promise<StepsResponse> {
+    const { from, entries, dueMs, suspend } = request;
+    const stored = entries.length === 0 ? '' : `,"entries":[${entries.join(',')}]`;
+    const rest =
+      (dueMs === undefined ? '' : `,"dueMs":${dueMs}`) + (suspend ? ',"suspend":true' : '');
+    // Neither the broker's ids nor its receipts need escapes.
+    const entry = new StepsEntry(
+      `{"id":"${id}","leaseId":"${token}","from":${from}${stored}${rest}}`,
+      undefined,
+    );
+    this.#steps.add(entry);
+    return entry.promise;
+  }
+
+  /** `data` is JSON. */
+  async sendEvent(jobId: string, name: string, data: string, id?: string): Promise<void> {
+    await this.#connection.http.send({
+      method: 'POST',
+      path: api`/jobs/${jobId}/events`,
+      body: withMember({ name, id }, 'data', data),
+      repeat: 'keyed',
+    });
   }
 
   /** Undefined if the job has no record. Linearizable. */
@@ -137,10 +196,10 @@ export class Jobs {
     );
   }
 
-  async #submitAll(texts: readonly string[]): Promise<SubmitResult[]> {
+  async #postAll<Result>(path: string, texts: readonly string[]): Promise<Result[]> {
     const body = `{"jobs":[${texts.join(',')}]}`;
     const sending = { isExpected: hasJobs };
-    return (await this.post<{ jobs: SubmitResult[] }>(api`/jobs`, body, sending)).jobs;
+    return (await this.post<{ jobs: Result[] }>(path, body, sending)).jobs;
   }
 
   async #readAll(wanted: readonly string[]): Promise<(JobStatus | undefined)[]> {

@@ -73,10 +73,9 @@ export class ResultWait implements Waiter {
     return readAlone(this.#parts, this.#id).then(this.resolve.bind(this), this.reject.bind(this));
   }
 
-  #obey({ timeout, signal }: ResultOptions): void {
-    const ms = typeof timeout === 'string' ? Math.ceil(durationMs('timeout', timeout)) : timeout;
-    if (ms !== undefined) wholeNumber('timeout', ms, 1);
-    if (signal?.aborted) throw aborted(signal);
+  #obey(options: ResultOptions): void {
+    const { signal } = options;
+    const ms = checkResultOptions(options);
     const onAbort = (): void => this.reject(aborted(signal!));
     const onTimeout = (): void =>
       this.reject(new QueenError('job_timeout', `the job has not ended within ${ms} ms`));
@@ -91,6 +90,14 @@ export class ResultWait implements Waiter {
   }
 }
 
+/** Returns the timeout in milliseconds. Throws for a bad one, and for a signal that has aborted. */
+export function checkResultOptions({ timeout, signal }: ResultOptions): number | undefined {
+  const ms = typeof timeout === 'string' ? Math.ceil(durationMs('timeout', timeout)) : timeout;
+  if (ms !== undefined) wholeNumber('timeout', ms, 1);
+  if (signal?.aborted) throw aborted(signal);
+  return ms;
+}
+
 /** Rejects with the broker's reason if it cannot decrypt the job. */
 export function readAlone({ consumers }: ClientParts, jobId: string): Promise<JobStatus> {
   return consumers.jobRoutes.call('GET /api/v1/jobs/:jobId', { params: { jobId } });
@@ -100,6 +107,8 @@ function errorOf(end: JobEnd): QueenError {
   const { state, error } = end;
   if (end.resultLost)
     return new QueenError('job_result_lost', `the job has no result: ${error}`, { body: end });
+  if (state === 'cancelled' && end.deadlinePassed)
+    return new QueenError('job_deadline', 'the job has passed its deadline', { body: end });
   const cause = error === undefined ? '' : `: ${error}`;
   const message = state === 'failed' && error !== undefined ? error : `the job is ${state}${cause}`;
   return new QueenError(`job_${state}`, message, { body: end });

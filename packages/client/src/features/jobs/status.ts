@@ -11,7 +11,7 @@ import { parsePayloadsWith } from '../../input/json-source.ts';
 export const JOBS_MAX = 1000;
 
 /** The members of a response that hold the application's JSON. */
-const VALUE_NAME = /^"(?:progress|results?|payload|stepState)"$/;
+const VALUE_NAME = /^"(?:progress|results?|payload|stepState|data)"$/;
 
 /** Every state, the open ones first. */
 export const JOB_STATES = [
@@ -40,7 +40,10 @@ export interface JobStatus<Result = unknown> extends JobFields {
 }
 
 /** The end of a job. One that is completed may come with nothing but its result. */
-export type JobEnd = Pick<JobStatus, 'state' | 'result' | 'error' | 'resultLost' | 'unreadable'>;
+export type JobEnd = Pick<
+  JobStatus,
+  'state' | 'result' | 'error' | 'resultLost' | 'unreadable' | 'deadlinePassed'
+>;
 
 /** The response to a read. */
 export type Found = Omit<ResponseOf<'POST /api/v1/jobs/read'>, 'jobs'> & {

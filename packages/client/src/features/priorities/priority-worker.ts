@@ -39,11 +39,12 @@ export class PriorityWorker implements SourceHost {
     settings: WorkerSettings,
     handler: Handler<never>,
     priorities: Priorities,
+    listeners = new Listeners(services.connection.log),
   ) {
     this.services = services;
     this.settings = settings;
     this.handler = handler;
-    this.listeners = new Listeners(services.connection.log);
+    this.listeners = listeners;
     this.polling = new Polling(services.connection.platform);
     this.suspects = new Suspects(services.connection, {
       isIdle: () => this.#sources.every((it) => !it.isWorking),

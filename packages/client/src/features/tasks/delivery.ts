@@ -1,0 +1,156 @@
+// Connects the run of a task to the worker's attempt at its job.
+
+import { ackItem } from '../../consume/acks.ts';
+import {
+  ackOf,
+  describeError,
+  GIVE_BACK,
+  NonRetryableError,
+  RetryLaterError,
+  stackOf,
+} from '../../consume/failure.ts';
+import { Context } from '../../consume/handler-context.ts';
+import type { AttemptListener } from '../../consume/handler-context.ts';
+import { mayStillAck } from '../../consume/message-acks.ts';
+import type { Message } from '../../consume/message.ts';
+import { leaseLost } from '../../consume/watch.ts';
+import type { Connection } from '../../core/connection.ts';
+import { messageOf } from '../../errors.ts';
+import type { QueenError } from '../../errors.ts';
+import { repeatPersistently } from '../../http/send-persistently.ts';
+import { NO_ROOM, NO_ROOM_RETRY_MS, RETRY_MS } from '../jobs/attempt.ts';
+import type { Attempt } from '../jobs/attempt.ts';
+import type { StepsRequest, StepsResponse } from '../jobs/jobs.ts';
+import type { Policy } from './definition.ts';
+import type { DeliveredJob, Port } from './port.ts';
+import { prepareQueue } from './queues.ts';
+
+/** One delivery of a message on the queue of a task. */
+export class Delivery implements Port {
+  readonly job: DeliveredJob;
+  readonly trace: Port['trace'];
+  readonly #connection: Connection;
+  readonly #message: Message;
+  readonly #context: Context;
+  /** Undefined for a plain message, which can have no steps. */
+  readonly #attempt: Attempt | undefined;
+
+  constructor(connection: Connection, queue: string, message: Message, context: Context) {
+    const { telemetry } = connection;
+    const { jobId, partitionId, offset } = message;
+    this.#connection = connection;
+    this.#message = message;
+    this.#context = context;
+    this.#attempt = Context.attemptOf(context) as Attempt | undefined;
+    this.trace = telemetry?.stepTracer(message);
+    this.job = {
+      queue,
+      id: jobId ?? message.transactionId,
+      key: jobId === undefined ? undefined : `${jobId} ${partitionId} ${offset}`,
+      input: message.data,
+      hasHistory: jobId !== undefined && message.jobStep !== undefined,
+      attempt: message.attempt ?? 1,
+      isLastAttempt: message.isLastAttempt === true,
+      traceContext: telemetry?.activeHeaders(),
+    };
+  }
+
+  get listener(): AttemptListener | undefined {
+    return Context.listenerOf(this.#context);
+  }
+
+  set listener(listener: AttemptListener | undefined) {
+    Context.listen(this.#context, listener);
+  }
+
+  get isStopping(): boolean {
+    return this.#attempt?.host.isStopping === true;
+  }
+
+  progress(value: unknown): PromiseLike<void> {
+    return this.#context.progress(value);
+  }
+
+  /** The child can be submitted without it, and an outage shows in that request. */
+  prepare(policy: Policy): Promise<void> | undefined {
+    return prepareQueue(this.#connection.http, policy)?.catch((error: unknown) =>
+      this.#log('warn', `the queue "${policy.queue}" was not created: ${messageOf(error)}`),
+    );
+  }
+
+  async report(step: string, error: unknown): Promise<void> {
+    const level = ackOf(error).status === 'retry' ? 'warn' : 'error';
+    this.#log(level, `the step "${step}" failed: ${describeError(error)}`, stackOf(error));
+    await this.#attempt!.host.pauses.after(error, [this.#message]);
+  }
+
+  exchange(request: StepsRequest): Promise<StepsResponse | undefined> {
+    return request.suspend ? this.#suspend(request) : this.#send(request);
+  }
+
+  /** It takes the place of the ack, and ends the lease, so the acks of earlier messages go first. */
+  async #suspend(request: StepsRequest): Promise<StepsResponse | undefined> {
+    const { host, claim } = this.#attempt!;
+    await this.#attempt!.storeProgress();
+    const item = { ...ackItem(this.#message, 'retry', undefined), leaseId: claim.token };
+    const send = (): Promise<StepsResponse | undefined> =>
+      claim.holder!.whenAcked().then(() => this.#send(request));
+    const response = await host.claims.settle([item], send, (it) => it?.status === 'suspended');
+    if (response?.status === 'suspended') claim.isReleased = claim.isReleaseConfirmed = true;
+    return response;
+  }
+
+  async #send(request: StepsRequest): Promise<StepsResponse | undefined> {
+    const { host, claim } = this.#attempt!;
+    const { http } = this.#connection;
+    if (claim.renewing !== undefined) await claim.renewing;
+    const { token } = claim;
+    try {
+      return await host.jobRoutes.steps(this.job.id, token, request);
+    } catch (first) {
+      const startMs = http.now();
+      const shouldRetry = (): boolean =>
+        !host.isStopping && !claim.isEnded && mayStillAck(claim, http.now() - startMs);
+      let failure = first as QueenError | undefined;
+      let sentToken = token;
+      const again = async (): Promise<StepsResponse> => {
+        try {
+          if (failure !== undefined) throw failure;
+          return await host.jobRoutes.steps(this.job.id, (sentToken = claim.token), request);
+        } catch (error) {
+          failure = undefined;
+          // A renewal replaces a receipt.
+          await claim.renewing;
+          if ((error as QueenError).code !== 'job_not_held' || claim.token === sentToken)
+            throw error;
+          return again();
+        }
+      };
+      return repeatPersistently(http, again, { retryMs: RETRY_MS, shouldRetry }).catch(
+        (error: QueenError) => this.#onRefusal(error, request),
+      );
+    }
+  }
+
+  #onRefusal(cause: QueenError, { entries }: StepsRequest): undefined {
+    const { code, status, retryable, outcomeKnown } = cause;
+    const text = "the job's steps were not stored";
+    if (code === 'job_not_held' || code === 'job_not_found') {
+      this.#attempt!.claim.lose(leaseLost('the broker rejected the steps of a job'));
+      throw GIVE_BACK;
+    }
+    const isTooLarge = code === 'payload_too_large' || (status === 413 && code !== 'history_full');
+    if (isTooLarge && entries.length > 0) return undefined;
+    if (code === 'history_full' || code === 'bad_request')
+      throw Object.assign(new NonRetryableError(cause.message), { code });
+    // Neither an outage nor a lack of room may use up the retries of a job.
+    const isFull = NO_ROOM.has(code) || code === 'storage_full' || code === 'maintenance';
+    if (!isFull && !retryable && outcomeKnown) throw new Error(text, { cause });
+    this.#log('error', `${text}: ${cause.message}`);
+    throw new RetryLaterError(isFull ? NO_ROOM_RETRY_MS : RETRY_MS, text, { cause });
+  }
+
+  #log(level: 'warn' | 'error', text: string, stack?: string): void {
+    this.#connection.log(level, text, { queue: this.job.queue, job: this.job.id, stack });
+  }
+}

@@ -1,0 +1,45 @@
+// What a run of a task's code needs of its worker, which may be in another thread.
+
+import type { AttemptListener } from '../../consume/handler-context.ts';
+import type { MessageHeaders } from '../../input/headers.ts';
+import type { StepSupport } from '../../platform/platform.ts';
+import type { Timers } from '../../platform/time.ts';
+import type { StepsRequest, StepsResponse } from '../jobs/jobs.ts';
+import type { Policy, Submitter } from './definition.ts';
+
+/** What lasts as long as the worker. */
+export interface Runtime extends StepSupport, Submitter {
+  /** Times the timeouts. In a thread, the main thread ends it in place of the callback. */
+  readonly limits: Timers;
+  /** Has a suspended job delivered again. Its worker then waits this long before it suspends the job again. */
+  wake(id: string, lingerMs: number): void;
+}
+
+/** One delivery of a job. It is plain data. */
+export interface DeliveredJob {
+  readonly queue: string;
+  readonly id: string;
+  /** Differs between two jobs that have had the same id. Undefined for a message that is no job. */
+  readonly key: string | undefined;
+  readonly input: unknown;
+  readonly hasHistory: boolean;
+  readonly attempt: number;
+  readonly isLastAttempt: boolean;
+  readonly traceContext: MessageHeaders | undefined;
+}
+
+/** What lasts as long as one delivery. */
+export interface Port {
+  readonly job: DeliveredJob;
+  readonly isStopping: boolean;
+  listener: AttemptListener | undefined;
+  /** Resolves with undefined if an entry is too large. Any other refusal rejects, with the error that ends the attempt. */
+  exchange(request: StepsRequest): Promise<StepsResponse | undefined>;
+  progress(value: unknown): PromiseLike<void>;
+  /** Creates the queue of a child. */
+  prepare(policy: Policy): Promise<void> | undefined;
+  /** Logs the failure of a step's attempt, and pauses what it asks for. Never rejects. */
+  report(step: string, error: unknown): Promise<void>;
+  /** Runs an attempt at a step inside a span. */
+  readonly trace: ((step: string, attempt: number, call: () => unknown) => unknown) | undefined;
+}

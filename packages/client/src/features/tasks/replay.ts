@@ -1,0 +1,236 @@
+// Matches the steps that a task's code asks for with its history. It decides which step starts, which one the code
+// sees next, and which one a cancellation rejects. It has no clock and no I/O.
+
+import { chainOf } from '../../consume/failure.ts';
+import { History, insertSorted } from './history.ts';
+import type {
+  Cancellation,
+  Draft,
+  Entry,
+  HistoryListener,
+  StepFailure,
+  StepKind,
+  StepRecord,
+} from './history.ts';
+
+/**
+ * A step has failed for good, or its job was cancelled. It has the `name`, `message` and `code` of the original error,
+ * in the first run and in every replay.
+ *
+ * @example
+ * catch (error) {
+ *   if (error instanceof StepError && error.code === 'job_cancelled') await step.run('refund', refund);
+ *   throw error;
+ * }
+ */
+export class StepError extends Error {
+  /** `job_cancelled` or `job_deadline` after a cancellation. */
+  readonly code: string | number | undefined;
+  /** The name of the step. Undefined in the reason of a signal. */
+  readonly step: string | undefined;
+
+  constructor({ name, message, code, stack }: StepFailure, step?: string) {
+    super(message);
+    this.name = name;
+    this.code = code;
+    this.step = step;
+    if (stack !== undefined) this.stack = stack;
+  }
+}
+
+/** A step that the code has asked for. */
+export class Step {
+  readonly name: string;
+  readonly kind: StepKind;
+  /** Begins an attempt, which leads to {@link Replay.write}. */
+  readonly start: (step: Step) => void;
+  readonly outcome = Promise.withResolvers<unknown>();
+  record: StepRecord | undefined;
+  /** It fails the step, unless an attempt that is running succeeds. */
+  cancellation: Cancellation | undefined;
+  /** The entry that waits to be stored, and its JSON. */
+  draft: Draft | undefined;
+  text = '';
+
+  constructor(name: string, kind: StepKind, start: Step['start']) {
+    this.name = name;
+    this.kind = kind;
+    this.start = start;
+  }
+}
+
+function orderOf({ record }: Step): number {
+  return record!.order;
+}
+
+/** One run of a task's code. */
+export class Replay implements HistoryListener {
+  readonly history: History = new History(this);
+  /** The steps that have to be started, and those that have a draft. */
+  readonly due = new Set<Step>();
+  readonly drafted = new Set<Step>();
+  /** The steps whose outcome the code has not got, by name. */
+  readonly open = new Map<string, Step>();
+  /** Those of them that have ended, in the order of the history. */
+  readonly #ended: Step[] = [];
+  /** For every name so far: the highest count that it has got. */
+  readonly #counts = new Map<string, number>();
+  /** The steps whose outcome the code has got since it last asked for one. */
+  #latest: Step[] = [];
+  /** The cancellation that the code has reacted to. Further steps compensate, and are not rejected. */
+  #answered: Cancellation | undefined;
+
+  /** Whether the code has asked for no step since it last got an outcome. */
+  get isSilent(): boolean {
+    return this.#latest.length > 0;
+  }
+
+  /** Throws if the history has a step of another kind under this name. */
+  ask(kind: StepKind, given: string, start: Step['start']): Step {
+    const step = new Step(this.#uniqueName(given), kind, start);
+    const record = this.history.steps.get(step.name);
+    this.open.set(step.name, step);
+    if (record !== undefined && record.kind !== kind)
+      throw new Error(
+        `the step "${step.name}" is stored as a ${record.kind}, and is now a ${kind}: give the new step another name`,
+      );
+    // A rejection may have gone to the loser of a race, so it counts only if this step directly follows it.
+    if (this.#latest.length > 0) {
+      this.#answered = this.#latest.at(-1)!.record!.cancellation ?? this.#answered;
+      this.#latest = [];
+    }
+    const { cancellation } = this.history;
+    if (cancellation !== undefined && this.#rejects(cancellation, kind))
+      step.cancellation = cancellation;
+    if (record === undefined) this.due.add(step);
+    else this.onStep(record);
+    return step;
+  }
+
+  /** Takes a step from {@link due}, and starts or rejects it. */
+  start(step: Step): void {
+    this.due.delete(step);
+    if (step.cancellation === undefined) step.start(step);
+    else this.#reject(step);
+  }
+
+  /** Queues the entry of an attempt. */
+  write(step: Step, draft: Draft, text: string = JSON.stringify(draft)): void {
+    if (step.record?.end !== undefined) return;
+    step.draft = draft;
+    step.text = text;
+    this.drafted.add(step);
+    const isSuccess = draft.kind === 'run' && draft.error === undefined;
+    if (step.cancellation !== undefined && !isSuccess && !draft.cancelled) this.#reject(step);
+  }
+
+  /** Queues a failure that no retry follows. */
+  fail(step: Step, error: StepFailure, more?: Partial<Draft>): void {
+    const { name, kind } = step;
+    this.write(step, { kind: 'run', name, error, ...(kind !== 'run' && { of: kind }), ...more });
+  }
+
+  /** Whether {@link deliver} has a step. */
+  get canDeliver(): boolean {
+    return this.#ended.length > 0;
+  }
+
+  /**
+   * Gives the code the outcome that was stored first, among the steps that it has asked for. The code must have
+   * reacted to the previous one, so that a race has the same winner in every run.
+   */
+  deliver(): StepRecord {
+    const step = this.#ended.shift()!;
+    const record = step.record!;
+    this.open.delete(step.name);
+    this.#latest.push(step);
+    if (record.error === undefined) step.outcome.resolve(record.result);
+    else {
+      // The code may await this step later, or never.
+      step.outcome.promise.catch(() => {});
+      step.outcome.reject(new StepError(record.error, step.name));
+    }
+    return record;
+  }
+
+  /** Whether a draft only makes its step wait. */
+  isWait({ kind, delayMs, event }: Draft): boolean {
+    if (kind === 'wait') return delayMs !== 0 && !this.history.hasEvent(event!);
+    return kind === 'call' || (delayMs ?? 0) > 0;
+  }
+
+  /** What an error that has ended the code says about the steps. */
+  blame(error: unknown): {
+    isCancellation: boolean;
+    isOfStep: boolean;
+    failure: Draft | undefined;
+  } {
+    const { steps, cancellation } = this.history;
+    const causes = chainOf(error).filter((it) => it instanceof StepError);
+    const records = causes.flatMap(({ step }) => steps.get(step ?? '') ?? []);
+    const blamed = records.filter((it) => it.cancellation === undefined);
+    const latest = new Set([...this.#latest, ...this.#ended].map(({ record }) => record!));
+    const failed = [...latest].filter((it) => it.error && it.cancellation === undefined);
+    const names = [...new Set([...blamed, ...failed])].map(({ name }) => name);
+    const final = blamed.some((it) => !latest.has(it));
+    const isAborted = cancellation !== undefined && (causes.length > 0 || steps.size === 0);
+    return {
+      isCancellation: blamed.length === 0 && (isAborted || records.length > 0),
+      isOfStep: blamed.length > 0,
+      failure: names.length > 0 ? { kind: 'failure', steps: names, final } : undefined,
+    };
+  }
+
+  /** Adds the drafts that the broker has stored as they were sent. */
+  confirm(drafts: readonly Draft[], clockMs: number): void {
+    for (const draft of drafts) {
+      const dueMs = draft.delayMs === undefined ? undefined : clockMs + draft.delayMs;
+      this.history.add(Object.assign(draft, { clockMs, dueMs }) as Entry);
+    }
+  }
+
+  onStep(record: StepRecord): void {
+    const step = this.open.get(record.name);
+    if (step?.kind !== record.kind) return;
+    step.record = record;
+    step.draft = undefined;
+    this.drafted.delete(step);
+    if (record.state === 'due') this.due.add(step);
+    else this.due.delete(step);
+    if (record.end !== undefined) insertSorted(this.#ended, step, orderOf);
+  }
+
+  onCancel(cancellation: Cancellation): void {
+    for (const step of this.open.values()) {
+      const { draft } = step;
+      step.cancellation = cancellation;
+      if (draft !== undefined && (draft.kind !== 'run' || draft.delayMs !== undefined))
+        this.#reject(step);
+    }
+  }
+
+  /** A step that a deploy has added before stored ones must run, or the code could not undo those. */
+  #rejects(cancellation: Cancellation, kind: StepKind): boolean {
+    if (cancellation === this.#answered) return false;
+    const { lastCompleted, rejected } = cancellation;
+    const isAhead = (record: StepRecord | undefined): boolean =>
+      record !== undefined && !this.#counts.has(record.name);
+    return (
+      kind === 'sleep' || kind === 'wait' || !isAhead(lastCompleted) || !rejected.some(isAhead)
+    );
+  }
+
+  #reject(step: Step): void {
+    this.fail(step, step.cancellation!.error, { cancelled: true });
+  }
+
+  #uniqueName(given: string): string {
+    let count = this.#counts.get(given) ?? 0;
+    let name: string;
+    do name = (count += 1) === 1 ? given : `${given}#${count}`;
+    while (this.#counts.has(name));
+    if (count > 1) this.#counts.set(name, 1);
+    this.#counts.set(given, count);
+    return name;
+  }
+}

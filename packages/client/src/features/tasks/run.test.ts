@@ -1,0 +1,377 @@
+// Runs generated programs against a history in memory that follows the broker's rules. Workers are killed, lose
+// responses and take turns.
+
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { ackOf } from '../../consume/failure.ts';
+import { NODE_PLATFORM } from '../../platform/node-platform.ts';
+import { WEB_PLATFORM } from '../../platform/platform.ts';
+import { SUSPENDED } from '../jobs/attempt.ts';
+import { definitionOf } from './definition.ts';
+import { StepError } from './replay.ts';
+import { Runs } from './runs.ts';
+import { event, task } from './task.ts';
+import { timelineOf } from './timeline.ts';
+
+const child = task('child');
+const signal = event('signal');
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+const never = new Promise(() => {});
+const WORKER_KINDS = ['run', 'sleep', 'wait', 'call', 'failure'];
+
+/** The broker's side of one job. A child ends after `ms`, and fails if it `fails`. */
+class MemoryJob {
+  entries = [];
+  clockMs = 0;
+  future = [];
+  readCount = 0;
+  /** While it is suspended: the length of its history then, and its due time. */
+  suspension;
+
+  append(entry) {
+    const { clockMs } = this;
+    const due = entry.delayMs === undefined ? {} : { dueMs: clockMs + entry.delayMs };
+    this.entries.push({ ...entry, ...due, clockMs, at: new Date(clockMs).toJSON() });
+  }
+
+  at(atMs, entry) {
+    this.future.push({ atMs, entry });
+    this.future.sort((a, b) => a.atMs - b.atMs);
+  }
+
+  exchange({ from, entries: texts, dueMs = Infinity, suspend }) {
+    const unseen = this.entries.slice(from);
+    const respond = (status, hasEntries) => {
+      const entries = hasEntries ? structuredClone(this.entries.slice(from, from + 7)) : undefined;
+      this.readCount += entries?.length ?? 0;
+      return { status, length: this.entries.length, clockMs: this.clockMs, entries };
+    };
+    if (this.suspension) return respond('suspended', true);
+    const isBehind = unseen.some(({ kind }) => kind === 'cancel' || WORKER_KINDS.includes(kind));
+    if (isBehind && texts.length > 0) return respond('behind', true);
+    const sent = texts.map((text) => JSON.parse(text));
+    for (const entry of sent) {
+      if (entry.kind !== 'call') this.append(entry);
+      else {
+        const { id: job = `child-${this.entries.length}`, payload } = entry.job;
+        const end = payload.fails
+          ? { state: 'failed', error: 'RangeError [E_CHILD]: no' }
+          : { state: 'completed', result: payload.ms };
+        this.append({ ...entry, job });
+        this.at(this.clockMs + payload.ms, { kind: 'child', job, ...end });
+      }
+    }
+    const isDue = dueMs <= this.clockMs;
+    if (isDue && sent.length === 0) this.append({ kind: 'timer' });
+    const dues = this.entries.slice(from).map((it) => it.dueMs ?? Infinity);
+    const untilMs = Math.min(dueMs, ...dues);
+    const suspends = suspend && unseen.length === 0 && untilMs > this.clockMs;
+    if (suspends) this.suspension = { length: this.entries.length, untilMs };
+    const isPlain = unseen.length === 0 && !isDue && sent.every(({ kind }) => kind !== 'call');
+    return respond(suspends ? 'suspended' : sent.length > 0 ? 'stored' : 'read', !isPlain);
+  }
+
+  /** Lets time pass until the job is delivered again. False if that never happens. */
+  wake() {
+    const { length, untilMs } = this.suspension;
+    this.suspension = undefined;
+    if (this.entries.length > length) return true;
+    const nextMs = Math.min(untilMs, this.future[0]?.atMs ?? Infinity);
+    if (nextMs === Infinity) return false;
+    this.clockMs = Math.max(this.clockMs, nextMs);
+    this.append(this.future[0]?.atMs === nextMs ? this.future.shift().entry : { kind: 'timer' });
+    return true;
+  }
+}
+
+/**
+ * Delivers a job until it ends. Each request takes the next of the `faults`. `codeOf` gets the number of the worker's
+ * life and what records the calls of step functions, and returns the task's code.
+ */
+async function play(job, codeOf, { faults = [], turns = [], platform = NODE_PLATFORM } = {}) {
+  const repeats = [];
+  const pending = [...faults];
+  const order = [...turns];
+  let lifeCount = 0;
+  const start = () => {
+    const worker = { isDead: false, runs: undefined };
+    const onCall = (name) => {
+      const latest = job.entries.findLast((it) => it.name === name || it.kind === 'retry');
+      if (!worker.isDead && latest?.name && latest.delayMs === undefined) repeats.push(name);
+    };
+    const options = { retries: 2, backoff: 10, run: codeOf(lifeCount++, onCall) };
+    worker.runs = new Runs([definitionOf('', task('t', options))], {
+      ...platform.steps,
+      parse: JSON.parse,
+      wallNow: () => job.clockMs,
+      limits: { now: () => 0 },
+      wake: (_, data) => worker.isDead || job.append({ kind: 'event', event: 'queen:wake', data }),
+    });
+    return worker;
+  };
+  const workers = [start(), start()];
+  for (;;) {
+    const at = order.shift() ?? 0;
+    const worker = workers[at];
+    const killed = Promise.withResolvers();
+    const port = {
+      job: { queue: 't', id: 'j', key: 'j', attempt: 1, hasHistory: job.entries.length > 0 },
+      prepare() {},
+      report: async () => {},
+      async exchange(request) {
+        await turn();
+        const fault = pending.shift();
+        if (fault === 'cancel' && !job.entries.some(({ kind }) => kind === 'cancel'))
+          job.append({ kind: 'cancel', code: 'job_cancelled' });
+        if (fault === 'lose' || fault === 'kill after') job.exchange(request);
+        if (!fault?.startsWith('kill')) return job.exchange(request);
+        worker.isDead = true;
+        workers[at] = start();
+        killed.resolve({ result: SUSPENDED });
+        return never;
+      },
+    };
+    const delivery = worker.runs.deliver(port).then(
+      (result) => ({ result }),
+      (error) => ({ error: `${error.name}: ${error.message}`, status: ackOf(error).status }),
+    );
+    const end = await Promise.race([delivery, killed.promise]);
+    expect(repeats).toEqual([]);
+    if (end.result !== SUSPENDED) return end;
+    if (job.suspension && !job.wake()) return { result: 'waits for ever' };
+  }
+}
+
+const ms = fc.integer({ min: 0, max: 40 });
+const { program } = fc.letrec((tie) => {
+  const list = fc.array(tie('program'), { minLength: 1, maxLength: 3 });
+  const leaf = fc.record({
+    op: fc.constantFrom('run', 'run', 'run', 'sleep', 'wait', 'call'),
+    name: fc.constantFrom('a', 'b', 'c', 'a#2'),
+    ms,
+    failures: fc.constantFrom(0, 0, 0, 0, 1, 2, 3),
+    depth: fc.nat(4),
+  });
+  const op = fc.constantFrom('each', 'each', 'all', 'race', 'allSettled', 'catch', 'finally');
+  const branch = fc.record({ op, list });
+  return {
+    program: fc.oneof(
+      { maxDepth: 3 },
+      { weight: 1, arbitrary: leaf },
+      { weight: 3, arbitrary: branch },
+    ),
+  };
+});
+const faultsOf = (...more) =>
+  fc.array(fc.constantFrom(undefined, undefined, 'kill before', 'kill after', 'lose', ...more), {
+    maxLength: 30,
+    size: 'max',
+  });
+const disturbances = (...more) =>
+  fc.record({ faults: faultsOf(...more), turns: fc.array(fc.nat(1), { maxLength: 20 }) });
+const eventTimes = fc.array(ms, { maxLength: 3 });
+
+function jobWith(times) {
+  const job = new MemoryJob();
+  times.forEach((atMs, data) => job.at(atMs, { kind: 'event', event: 'signal', data }));
+  return job;
+}
+
+/** The code of a program. `seen` gets a list for each run, with the outcomes in the order in which the code got them. */
+function codeOf(root, { seen = [], isSlow = false, world = { isHealed: false } } = {}) {
+  return (_, onCall) =>
+    (_input, { step }) => {
+      const own = [];
+      seen.push(own);
+      const leaf = ({ op, name, ms, failures }) => {
+        const label = `${op} ${name}`;
+        if (op === 'sleep') return step.sleep(label, ms);
+        if (op === 'wait') return step.waitForEvent(label, signal, { timeout: ms });
+        if (op === 'call')
+          return step.call(label, child, { ms, fails: failures === 3 && !world.isHealed });
+        return step.run(label, async ({ attempt, idempotencyKey }) => {
+          onCall(decodeURIComponent(idempotencyKey.slice(2)));
+          for (let i = 0; isSlow && i < ms % 4; i += 1) await turn();
+          if (attempt <= failures && !world.isHealed) throw new TypeError('flaky');
+          return { ms };
+        });
+      };
+      const walk = async (node) => {
+        const { op, list } = node;
+        if (list === undefined) {
+          const result = await leaf(node).finally(() => own.push(`${op} ${node.name}`));
+          for (let i = 0; i < node.depth; i += 1) await Promise.resolve();
+          own.push(result);
+          return result;
+        }
+        if (op === 'all' || op === 'race') return Promise[op](list.map(walk));
+        if (op === 'allSettled')
+          return (await Promise.allSettled(list.map(walk))).map(({ status }) => status);
+        const rest = () => walk({ op: 'each', list: list.slice(1) });
+        if (op === 'catch') return walk(list[0]).catch(async (it) => [it.code, await rest()]);
+        if (op === 'finally') return walk(list[0]).finally(rest);
+        const results = [];
+        for (const next of list) results.push(await walk(next));
+        return results;
+      };
+      return walk(root);
+    };
+}
+
+const check = (property) => fc.assert(property, { numRuns: 150 });
+
+test('a program that is killed and resumed gives the result of an undisturbed run', () =>
+  check(
+    fc.asyncProperty(
+      program,
+      eventTimes,
+      disturbances(),
+      fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
+      async (root, times, disturbed, platform) => {
+        const expected = await play(jobWith(times), codeOf(root));
+        expect(await play(jobWith(times), codeOf(root), { ...disturbed, platform })).toEqual(
+          expected,
+        );
+      },
+    ),
+  ));
+
+test('every run sees the same outcomes in the same order, whenever steps end or the job is cancelled', () =>
+  check(
+    fc.asyncProperty(
+      program,
+      eventTimes,
+      disturbances('cancel'),
+      async (root, times, disturbed) => {
+        const [job, seen] = [jobWith(times), []];
+        const end = await play(job, codeOf(root, { seen, isSlow: true }), disturbed);
+        fc.pre(job.entries.some(({ name }) => name));
+        expect(end.result).not.toBe('waits for ever');
+        expect(await play(job, codeOf(root, { seen, isSlow: true }))).toEqual(end);
+        for (const own of seen) expect(own).toEqual(seen.at(-1).slice(0, own.length));
+      },
+    ),
+  ));
+
+test('retry() goes on at the steps that have failed, unless later ones have run', () =>
+  check(
+    fc.asyncProperty(program, disturbances(), async (root, disturbed) => {
+      const [job, world] = [new MemoryJob(), { isHealed: false }];
+      const broken = { op: 'each', list: [root, { op: 'run', name: 'z', failures: 3 }] };
+      expect((await play(job, codeOf(broken, { world }), disturbed)).status).toBe('dlq');
+      const { kind, final, steps } = job.entries.at(-1);
+      expect(kind).toBe('failure');
+      const results = () => timelineOf(job.entries).filter(({ state }) => state === 'completed');
+      const before = results();
+      if (final) return;
+      world.isHealed = true;
+      job.future = job.future.map(({ atMs, entry }) => ({
+        atMs,
+        entry: { ...entry, state: 'completed' },
+      }));
+      job.append({ kind: 'retry' });
+      const end = await play(job, codeOf(broken, { world }), disturbed);
+      // Another failure may have been stored behind a step that then began.
+      if (end.error) expect(job.entries.at(-1).steps).not.toEqual(steps);
+      expect(results()).toEqual(expect.arrayContaining(before));
+    }),
+  ));
+
+const STEPS = ['run 1', 'run 2', 'run 3', 'run 4', 'sleep 1', 'sleep 2', 'call 1'];
+
+/** Code that undoes what it has done when it is cancelled. `versions` has its steps in each life of a worker. */
+function saga(versions) {
+  return (life, onCall) =>
+    async (_input, { step }) => {
+      const done = [];
+      try {
+        for (const name of versions[Math.min(life, versions.length - 1)]) {
+          if (name.startsWith('sleep')) await step.sleep(name, 5);
+          else if (name.startsWith('call')) await step.call(name, child, { ms: 5 });
+          else done.push(await step.run(name, () => onCall(name) ?? name));
+        }
+        return done;
+      } catch (error) {
+        expect(error).toBeInstanceOf(StepError);
+        expect(error.code).toBe('job_cancelled');
+        for (const name of done) await step.run(`undo ${name}`, () => onCall(`undo ${name}`));
+        await step.sleep('grace', 5);
+        throw error;
+      }
+    };
+}
+
+const completedRuns = (job) =>
+  timelineOf(job.entries)
+    .filter(({ kind, state }) => kind === 'run' && state === 'completed')
+    .map(({ name }) => name);
+
+test('deploys that add, remove and move steps repeat none', () =>
+  check(
+    fc.asyncProperty(
+      fc.array(fc.shuffledSubarray(STEPS), { minLength: 2, maxLength: 6 }),
+      disturbances(),
+      async (versions, disturbed) => {
+        const job = new MemoryJob();
+        const { result } = await play(job, saga(versions), disturbed);
+        const runsOf = (steps) => steps.filter((name) => name.startsWith('run'));
+        expect(versions.map(runsOf)).toContainEqual(result);
+        expect(completedRuns(job)).toEqual(expect.arrayContaining(result));
+      },
+    ),
+  ));
+
+test('after a cancellation no new step runs, and each that has completed is undone', () =>
+  check(
+    fc.asyncProperty(
+      fc.shuffledSubarray(STEPS),
+      disturbances('cancel'),
+      async (steps, disturbed) => {
+        const job = new MemoryJob();
+        const { result, error } = await play(job, saga([steps]), disturbed);
+        const runs = completedRuns(job);
+        const forward = runs.filter((name) => name.startsWith('run'));
+        const undone = result === undefined ? forward.map((name) => `undo ${name}`) : [];
+        expect([error, runs]).toEqual([undefined, [...forward, ...undone]]);
+        const at = job.entries.findIndex(({ kind }) => kind === 'cancel');
+        const later = job.entries
+          .slice(at)
+          .filter((it) => STEPS.includes(it.name) && !it.cancelled);
+        if (at >= 0) expect(later.map(({ kind }) => kind)).toBeOneOf([[], ['run']]);
+      },
+    ),
+  ));
+
+test('a step that a deploy has added does not keep a cancelled job from undoing later ones', async () => {
+  const job = new MemoryJob();
+  const old = ['run 1', 'sleep 1'];
+  const faults = [undefined, 'kill after'];
+  job.at(1, { kind: 'cancel', code: 'job_cancelled' });
+  await play(job, saga([old, old, ['run 2', 'run 3', ...old]]), { faults });
+  expect(completedRuns(job)).toContain('undo run 1');
+});
+
+test('a cancellation that only the loser of a race has got still reaches the code', async () => {
+  const job = new MemoryJob();
+  const code =
+    () =>
+    async (_, { step }) => {
+      await Promise.race([step.sleep('long', 1000), step.run('quick', () => 1)]);
+      await step.run('running', () => job.append({ kind: 'cancel', code: 'job_cancelled' }));
+      return step.run('next', () => 'ran').catch(({ code }) => code);
+    };
+  expect(await play(job, code)).toEqual({ result: 'job_cancelled' });
+});
+
+test('a worker that has kept its run reads each entry once', async () => {
+  const job = new MemoryJob();
+  const code =
+    () =>
+    async (_, { step }) => {
+      for (let i = 1; i <= 500; i += 1)
+        await (i % 10 ? step.run('r', () => i) : step.sleep('s', 1));
+    };
+  await play(job, code, { turns: Array.from({ length: 50 }, (_, i) => i % 2) });
+  expect(job.entries).toHaveLength(550);
+  expect(job.readCount).toBeLessThanOrEqual(2 * 550);
+});

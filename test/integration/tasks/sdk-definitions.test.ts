@@ -1,0 +1,195 @@
+// The definition of a task: its checks, the options of its queue, and the calls that take it.
+
+import * as openTelemetry from '@opentelemetry/api';
+import {
+  InMemorySpanExporter,
+  NodeTracerProvider,
+  SimpleSpanProcessor,
+} from '@opentelemetry/sdk-trace-node';
+import { event, task } from '@queen-ts/client';
+import { expect, onTestFinished, test } from 'vitest';
+import { signedToken } from '../../support/signed-token.ts';
+import { endOf, HOUR, NUMBER, start, stateOf } from './sdk-scene.ts';
+
+const echo = (input) => input;
+
+async function queueOf(queen, name) {
+  const { mode } = await queen.queue(name).group('tasks').getMode();
+  return { mode, ...(await queen.admin.getQueue(name)).options };
+}
+
+test.each([
+  [{ retry: 1 }, 'no option "retry"'],
+  [{ timeout: '5' }, 'timeout must be a duration with a unit'],
+  [{ backoff: [] }, 'backoff must be a duration, or a list'],
+  [{ deadline: -1 }, 'deadline must be from 1 ms'],
+  [{ ordered: true }, 'needs a partition'],
+  [{ partition: 'id' }, 'partition must be a function'],
+  [{ input: {} }, 'input must be a validator'],
+  [{ debounce: { key: echo, wait: '2s', atMost: '1s' } }, 'atMost must be from 2000 ms'],
+])('task() refuses %j', (options, text) => {
+  expect(() => task('t', options)).toThrow(text);
+});
+
+test('a wrong call is refused, and stores nothing', async () => {
+  const { queen } = await start();
+  const contract = task('t', { input: NUMBER, partition: (n) => n || undefined });
+  const code = contract.implement(echo);
+  await expect(queen.submit('t', 1)).rejects.toThrow('needs a task');
+  await expect(queen.submit(contract, 'x')).rejects.toThrow('expected a number');
+  await expect(queen.submit(contract, 0)).rejects.toThrow("the task's partition failed");
+  await expect(queen.submit(contract, 1, { id: 'a b' })).rejects.toThrow('id must have');
+  await expect(queen.submit(contract, 1, { partition: 'p' })).rejects.toThrow('no option');
+  await expect(queen.run(contract, 1, { timeout: '1' })).rejects.toThrow('timeout must be');
+  expect(() => queen.work(contract)).toThrow('has no code');
+  expect(() => queen.work([code, contract.implement(echo)])).toThrow('two tasks named "t"');
+  expect(() => queen.work(code, { threads: 2 })).toThrow('no option "threads"');
+  expect(() => queen.work('./tasks.js')).toThrow('import.meta.url');
+  expect(() => event('')).toThrow('name of an event');
+  expect((await queen.admin.listQueues()).queues).toEqual([]);
+});
+
+test('a submitter creates a missing queue, and only a worker changes it', async () => {
+  const { queen, connect, clock, errors } = await start({
+    env: { DEFAULT_SUBSCRIPTION_MODE: 'new' },
+  });
+  const old = task('t', { retries: 1, backoff: '2s', deadline: '1h', keep: '1m' });
+  const job = await queen.submit(old, 1);
+  const first = { retryLimit: 1, backoffMs: [2000], jobDeadlineSeconds: 3600, jobKeepSeconds: 60 };
+  expect(await queueOf(queen, 't')).toMatchObject({ mode: 'pop', preset: 'jobs', ...first });
+  await queen.queue('t').config({ leaseTime: 7 }).create();
+  void queen.work(task('t', { partition: echo, run: echo }));
+  await clock.advance();
+  expect(await stateOf(job)).toBe('completed');
+  expect(await connect().run(old, 2)).toBe(2);
+  const queue = await queueOf(queen, 't');
+  expect(queue).toMatchObject({
+    mode: 'ordered',
+    retryLimit: 160,
+    leaseTime: 7,
+    durableSteps: true,
+  });
+  expect([queue.jobDeadlineSeconds, errors]).toEqual([undefined, []]);
+});
+
+test.each([
+  ['adds', {}, { partition: () => 'p' }],
+  ['removes', { partition: () => 'p' }, {}],
+])('a deploy that %s the partition loses no sleeping job', async (_, before, after) => {
+  const { queen, clock, errors } = await start();
+  const run = (_input, { step }) => step.sleep('nap', '1h');
+  const old = task('t', { ...before, run });
+  const worker = queen.work(old);
+  const job = await queen.submit(old);
+  await clock.advance();
+  void queen.work(task('t', { ...after, run }));
+  await worker.close();
+  await clock.advance(HOUR + 1000);
+  expect(await stateOf(job)).toBe('completed');
+  await clock.advance(60_000);
+  expect((await queueOf(queen, 't')).mode).toBe('partition' in after ? 'ordered' : 'pop');
+  expect(errors).toEqual('partition' in after ? [expect.stringContaining('not in order')] : []);
+});
+
+test('callers that may not configure a queue still submit and work', async () => {
+  const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
+  const { connect, errors } = await start({ env: { JWT_ENABLED: true, JWT_SECRET } });
+  const as = (role) => connect({ bearerToken: signedToken(JWT_SECRET, { sub: 'me', role }) });
+  const flow = task('t', { run: (n, { step }) => step.run('echo', () => n) });
+  const { id } = await as('write-only').submit(flow, 1);
+  const client = as('read-write');
+  void client.work(flow);
+  expect(await client.job(id).result()).toBe(1);
+  expect(errors).toEqual([expect.stringContaining('gets the mode "pop" when an admin sets it')]);
+});
+
+test('the schemas also check what another client has sent, and the result', async () => {
+  const { queen } = await start();
+  const checked = task('t', { input: NUMBER, output: NUMBER, run: (n) => n || 'zero' });
+  void queen.work(checked);
+  expect(await endOf(await queen.queue('t').submit('x'))).toContain('the input does not fit');
+  expect(await endOf(await queen.submit(checked, 0))).toContain('the result does not fit');
+});
+
+test('submit() takes an id, a time, a priority and dependencies', async () => {
+  const { queen, clock } = await start();
+  const order = [];
+  const note = task('t', { run: (name) => void order.push(name) });
+  const timed = await queen.submit(note, 'timed', { deliverAt: new Date(clock.now() + HOUR) });
+  await queen.submit(note, 'dependent', { dependsOn: [timed] });
+  const first = await queen.submit(note, 'first', { id: 7 });
+  const repeat = await queen.submit(note, 'repeat', { id: 7 });
+  await queen.submit(note, 'urgent', { priority: 5 });
+  expect([first.id, first.created, repeat.created]).toEqual(['7', true, false]);
+  void queen.work(note, { concurrency: 1 });
+  await clock.advance(HOUR - 1000);
+  expect(order).toEqual(['urgent', 'first']);
+  await clock.advance(2000);
+  expect(order).toEqual(['urgent', 'first', 'timed', 'dependent']);
+});
+
+test('debounce runs once with the newest input, at the latest after atMost', async () => {
+  const { queen, clock } = await start();
+  const inputs = [];
+  const debounce = { key: () => 'doc', wait: '10s', atMost: '20s' };
+  const index = task('t', { debounce, run: (n) => void inputs.push(n) });
+  void queen.work(index);
+  for (let n = 1; n <= 5; n += 1) {
+    await queen.submit(index, n);
+    await clock.advance(6000);
+  }
+  await clock.advance(5000);
+  expect(inputs).toEqual([4, 5]);
+});
+
+test('transactions, schedules and pools take a task, and create its queue', async () => {
+  const { queen, clock } = await start();
+  const seen = [];
+  const [a, b, c] = ['a', 'b', 'c'].map((name) =>
+    task(name, {
+      input: NUMBER,
+      partition: (n) => `p${String(n)}`,
+      ordered: false,
+      run: (n, { step }) => step.run('note', () => seen.push(`${name}${n}`)),
+    }),
+  );
+  const { jobs } = await queen.transaction().queue(a).submit(1, { id: 'mine' }).commit();
+  await queen.schedules.put('s', { queue: b, payload: 2, every: '1h' });
+  const { pool } = await queen.admin.setPool('p', { key: '{key}', groups: [c, { queue: b }] });
+  expect(jobs).toMatchObject([{ id: 'mine' }]);
+  expect(pool.groups).toMatchObject([{ group: 'tasks' }, { group: 'tasks' }]);
+  for (const name of 'abc') expect(await queueOf(queen, name)).toMatchObject({ mode: 'pop' });
+  void queen.work([a, b]);
+  await clock.advance(HOUR + 1000);
+  expect(seen).toEqual(['a1', 'b2']);
+  expect((await queen.listJobs({ queue: 'b' })).rows).toMatchObject([{ partition: 'p2' }]);
+});
+
+test('spans name the job and the step, and a child continues the trace', async () => {
+  const { trace, context, propagation } = openTelemetry;
+  const exporter = new InMemorySpanExporter();
+  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+  onTestFinished(() => [trace, context, propagation].forEach((api) => api.disable()));
+  const queen = (await start()).connect({ openTelemetry });
+  const child = task('child', { run: echo });
+  const flow = task('flow', {
+    async run(_input, { step }) {
+      await step.call('call', child);
+      await step.run('ship', () => trace.getTracer('test').startSpan('inner').end());
+    },
+  });
+  void queen.work([flow, child]);
+  await queen.run(flow, undefined, { id: 'j' });
+  const spans = exporter.getFinishedSpans();
+  const last = (name) => spans.findLast((it) => it.name === name);
+  const parentOf = (name) => last(name).parentSpanContext.spanId;
+  expect(last('process flow').attributes).toMatchObject({ 'messaging.queen.job.id': 'j' });
+  expect(last('step ship').attributes).toEqual({
+    'messaging.queen.job.id': 'j',
+    'messaging.queen.step.name': 'ship',
+    'messaging.queen.step.attempt': 1,
+  });
+  expect(parentOf('step ship')).toBe(last('process flow').spanContext().spanId);
+  expect(parentOf('inner')).toBe(last('step ship').spanContext().spanId);
+  expect(new Set(spans.map((it) => it.spanContext().traceId)).size).toBe(1);
+});
