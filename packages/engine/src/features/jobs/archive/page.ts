@@ -1,7 +1,7 @@
 // A page of the archive: finished jobs of one queue and state in an entry's payload, and its row in memory
 // (docs/internals/format/jobs.md).
 
-import { ByteReader, ByteWriter } from '@queen-ts/base';
+import { ByteReader, ByteWriter, cloneBytes } from '@queen-ts/base';
 import type { StoredRange } from '@queen-ts/base';
 import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
@@ -123,26 +123,51 @@ export function writeSlot(
   writeData(out, children);
 }
 
-/** The slots are preceded by `baseUs`. Throws CodecError on damage. */
+/** Throws CodecError on damage. */
 export function readSlots(bytes: Uint8Array): Slot[] {
+  const slots: Slot[] = [];
+  eachSlot(bytes, ({ position, idHash, aliasHash, serial, finishedUs, expiryUs, at }) =>
+    slots.push({ position, idHash, aliasHash, serial, finishedUs, expiryUs, bytes, at }),
+  );
+  return slots;
+}
+
+/** Copies of some slots, which keep nothing of `bytes`. It is several times as fast as reading all. */
+export function findSlots(bytes: Uint8Array, isWanted: (slot: Slot) => boolean): Slot[] {
+  const slots: Slot[] = [];
+  eachSlot(bytes, (slot, end) => isWanted(slot) && slots.push(copyOfSlot(slot, end)));
+  return slots;
+}
+
+/** @param end where the slot ends in its bytes, or any later position. */
+export function copyOfSlot(slot: Slot, end: number | undefined): Slot {
+  return { ...slot, bytes: cloneBytes(slot.bytes.subarray(slot.at, end)), at: 0 };
+}
+
+/** The slots are preceded by `baseUs`. Each call of `visit` gets the same object. */
+function eachSlot(bytes: Uint8Array, visit: (slot: Slot, end: number) => unknown): void {
   const reader = new ByteReader(bytes);
   const baseUs = reader.varint();
-  const slots: Slot[] = [];
-  while (reader.remaining > 0) {
-    let finishedUs: number;
-    slots.push({
-      position: slots.length,
-      idHash: reader.u32(),
-      aliasHash: reader.u32(),
-      serial: baseUs + reader.varint(),
-      finishedUs: (finishedUs = baseUs + reader.varint()),
-      expiryUs: finishedUs + reader.varint(),
-      bytes,
-      at: reader.position,
-    });
+  const slot = {
+    position: 0,
+    idHash: 0,
+    aliasHash: 0,
+    serial: 0,
+    finishedUs: 0,
+    expiryUs: 0,
+    bytes,
+    at: 0,
+  };
+  for (; reader.remaining > 0; slot.position += 1) {
+    slot.idHash = reader.u32();
+    slot.aliasHash = reader.u32();
+    slot.serial = baseUs + reader.varint();
+    slot.finishedUs = baseUs + reader.varint();
+    slot.expiryUs = slot.finishedUs + reader.varint();
+    slot.at = reader.position;
     for (let part = 0; part < 3; part += 1) reader.skip(reader.varint());
+    visit(slot, reader.position);
   }
-  return slots;
 }
 
 /** A reader at the start of a slot's record. */

@@ -16,7 +16,7 @@ function start(
   pageCount: number,
   jobsMax: number,
   status = 'completed',
-  fields = (_: number) => ({}),
+  fields?: (i: number) => object,
 ) {
   const driver = new EngineDriver({ jobPages: { jobsMax, waitUs: 1_000_000 } });
   driver.checksRows = false;
@@ -34,7 +34,7 @@ function start(
   );
   for (let from = 0; from < ids.length; from += 500) {
     submit(
-      ids.slice(from, from + 500).map((_, i) => ({ id: `j${from + i}`, ...fields(from + i) })),
+      ids.slice(from, from + 500).map((_, i) => ({ id: `j${from + i}`, ...fields?.(from + i) })),
     );
     const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 500, partitions: 0 });
     driver.ack(

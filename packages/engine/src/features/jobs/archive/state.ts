@@ -14,7 +14,16 @@ import { hashOfId, hashOfSerial, lastNumber, serialKey } from '../records/keys.t
 import type { JobLists } from '../records/lists.ts';
 import type { Job } from '../records/record.ts';
 import { ENTRY_BYTES, HashIndex, PAGE_PERIOD } from './hash-index.ts';
-import { archivedIn, decodePage, isVacated, mayHold, readSlots, slotsRangeOf } from './page.ts';
+import {
+  archivedIn,
+  copyOfSlot,
+  decodePage,
+  findSlots,
+  isVacated,
+  mayHold,
+  readSlots,
+  slotsRangeOf,
+} from './page.ts';
 import type { ArchivedJob, JobPage, Slot } from './page.ts';
 
 /** About what the rows of a page take, beside its queue's name and its filter. */
@@ -23,11 +32,11 @@ const PAGE_BYTES = 224;
 /** How many pages stay decoded. The jobs of one request often share theirs. */
 const READ_PAGES_MAX = 8;
 
-/** How many look-ups are remembered. The work on a list of 1,000 jobs passes it several times, by id and by serial. */
-const LOOK_UPS_MAX = 4096;
+/** How many look-ups stay remembered. The work on a list of 1,000 jobs passes it several times, by id and by serial. */
+const LOOK_UPS_MIN = 3072;
 
-/** What a slot is found by. */
-type SlotName = 'idHash' | 'aliasHash' | 'serial';
+/** What a look-up asks for: an id, a serial, or the negated hash of an alias. */
+type Name = string | number;
 
 /** A job with its place in the archive. */
 export interface FoundInArchive extends ArchivedJob {
@@ -63,7 +72,9 @@ export class JobArchive {
   /** By page number: the slots that {@link gather} has copied. */
   readonly #gathered = new Map<number, ReadPage>();
   /** By {@link lookUpKey}: copies of the slots that the latest look-ups have found. */
-  readonly #lookUps = new Map<string, readonly Slot[]>();
+  #lookUps = new Map<string, readonly Slot[]>();
+  /** The page that a look-up has searched last. */
+  #searched: JobPage | undefined;
   readonly #state: State;
   readonly #accounts: Accounts;
 
@@ -98,12 +109,7 @@ export class JobArchive {
   allSlots(page: JobPage): readonly Slot[] {
     const known = this.#read.find(([it]) => isSameBlock(it, page));
     if (known !== undefined) return known[1];
-    const { payload, blocks } = this.#state;
-    const bytes = blocks.waits.timed(() => payload.payload(slotsRangeOf(page)));
-    const slots = readSlots(cloneBytes(bytes));
-    blocks.waits.jobPages += 1;
-    this.reads += 1;
-    chargeWork(this.#state, WORK.LOG_READ + slots.length / 8);
+    const slots = readSlots(cloneBytes(this.#bytesOf(page)));
     this.#read = [[page, slots], ...this.#read.slice(0, READ_PAGES_MAX - 1)];
     return slots;
   }
@@ -126,7 +132,7 @@ export class JobArchive {
       for (const page of this.#pagesOf(hash, tenant)) pages.set(page.number, page);
     if (pages.size > pagesMax) return false;
     for (const page of pages.values()) {
-      const slots = copiesOf(this.allSlots(page), (it) => hashes.has(it.idHash));
+      const slots = findSlots(this.#bytesOf(page), (it) => hashes.has(it.idHash));
       this.#gathered.set(page.number, [page, slots]);
     }
     return true;
@@ -135,21 +141,23 @@ export class JobArchive {
   withId(tenant: string, id: string, hash?: number): FoundInArchive | undefined {
     if (this.isEmpty) return undefined;
     const idHash = hash ?? hashOfId(this.#state, tenant, id);
-    return this.#find(idHash, tenant, 'idHash', idHash).find(({ job }) => job.id === id);
+    return this.#find(idHash, tenant, id, (it) => it.idHash === idHash).find(
+      ({ job }) => job.id === id,
+    );
   }
 
   /** It finds only the jobs that a row may name by their serials: see `needsSerial`. */
   withSerial(serial: number): Job | undefined {
     if (this.isEmpty) return undefined;
     const hash = hashOfSerial(this.#state, serial);
-    return this.#find(hash, undefined, 'serial', serial)[0]?.job;
+    return this.#find(hash, undefined, serial, (it) => it.serial === serial)[0]?.job;
   }
 
   /** The newest job that was submitted with the transaction id of these hashes. */
   withAlias(tenant: string, alias: NonNullable<Job['alias']>): Job | undefined {
     if (this.isEmpty) return undefined;
     const hash = hashOfAlias(alias);
-    return this.#find(hash, tenant, 'aliasHash', hash)
+    return this.#find(hash, tenant, -hash, (it) => it.aliasHash === hash)
       .flatMap(({ job }) => (job.alias!.every((it, i) => it === alias[i]) ? job : []))
       .toSorted((a, b) => b.serial - a.serial)[0];
   }
@@ -187,35 +195,63 @@ export class JobArchive {
     });
   }
 
-  #find(hash: number, tenant: string | undefined, name: SlotName, value: number): FoundInArchive[] {
+  #find(
+    hash: number,
+    tenant: string | undefined,
+    name: Name,
+    isWanted: (slot: Slot) => boolean,
+  ): FoundInArchive[] {
     const found: FoundInArchive[] = [];
-    for (const page of this.#pagesOf(hash, tenant))
-      for (const slot of this.#slotsWith(page, name, value))
-        if (!isVacated(page, slot)) found.push({ page, slot, ...archivedIn(slot) });
+    for (const page of this.#pagesOf(hash, tenant)) {
+      const known = this.#knownSlots(page, name, isWanted);
+      const slots = known ?? this.#searchPage(page, isWanted);
+      if (known === undefined) this.#remember(page, name, slots);
+      for (const slot of slots) {
+        if (isVacated(page, slot)) continue;
+        const archived = archivedIn(slot);
+        found.push({ page, slot, ...archived });
+        for (const it of known ? [] : [archived.job.id, slot.serial])
+          this.#remember(page, it, [slot]);
+      }
+    }
     return found;
   }
 
-  #slotsWith(page: JobPage, name: SlotName, value: number): readonly Slot[] {
-    const isWanted = (slot: Slot): boolean => slot[name] === value;
-    const known = name === 'aliasHash' ? undefined : this.#gathered.get(page.number);
+  #knownSlots(
+    page: JobPage,
+    name: Name,
+    isWanted: (slot: Slot) => boolean,
+  ): readonly Slot[] | undefined {
+    // Only slots with one `idHash` are gathered together, so others may have the same alias.
+    const isAlias = typeof name === 'number' && name < 0;
+    const known = isAlias ? undefined : this.#gathered.get(page.number);
     const gathered = known && isSameBlock(known[0], page) ? known[1].filter(isWanted) : [];
-    if (gathered.length > 0) return gathered;
-    const remembered = this.#lookUps.get(lookUpKey(page, name, value));
-    if (remembered !== undefined) return remembered;
-    const all = this.allSlots(page);
-    const slots = copiesOf(all, isWanted);
-    this.#remember(lookUpKey(page, name, value), slots);
-    const [slot] = slots;
-    if (slot === undefined) return slots;
-    this.#remember(lookUpKey(page, 'serial', slot.serial), [slot]);
-    if (all.every((it) => it.idHash !== slot.idHash || it.serial === slot.serial))
-      this.#remember(lookUpKey(page, 'idHash', slot.idHash), [slot]);
-    return slots;
+    return gathered.length > 0 ? gathered : this.#lookUps.get(lookUpKey(page, name));
   }
 
-  #remember(key: string, slots: readonly Slot[]): void {
-    if (this.#lookUps.set(key, slots).size > LOOK_UPS_MAX)
-      this.#lookUps.delete(this.#lookUps.keys().next().value!);
+  /** Returns copies. It decodes the whole page only for the second look-up in a row. */
+  #searchPage(page: JobPage, isWanted: (slot: Slot) => boolean): Slot[] {
+    const isRepeated = this.#searched !== undefined && isSameBlock(this.#searched, page);
+    this.#searched = page;
+    if (!isRepeated && !this.#read.some(([it]) => isSameBlock(it, page)))
+      return findSlots(this.#bytesOf(page), isWanted);
+    const all = this.allSlots(page);
+    return all.filter(isWanted).map((it) => copyOfSlot(it, all[it.position + 1]?.at));
+  }
+
+  #remember(page: JobPage, name: Name, slots: readonly Slot[]): void {
+    // It forgets half at once, because a Map finds its oldest key slowly after many deletions.
+    if (this.#lookUps.set(lookUpKey(page, name), slots).size > 2 * LOOK_UPS_MIN)
+      this.#lookUps = new Map([...this.#lookUps].slice(-LOOK_UPS_MIN));
+  }
+
+  /** The bytes of a page's slots, which are valid until the next read. */
+  #bytesOf(page: JobPage): Uint8Array {
+    const { payload, blocks } = this.#state;
+    this.reads += 1;
+    blocks.waits.jobPages += 1;
+    chargeWork(this.#state, WORK.LOG_READ + page.count / 8);
+    return blocks.waits.timed(() => payload.payload(slotsRangeOf(page)));
   }
 
   #pagesOf(hash: number, tenant: string | undefined): JobPage[] {
@@ -250,17 +286,9 @@ export class JobArchive {
   }
 }
 
-/** Copies of some slots, which keep no other part of their page in memory. */
-function copiesOf(all: readonly Slot[], isWanted: (slot: Slot) => boolean): Slot[] {
-  return all.filter(isWanted).map((slot) => {
-    const bytes = cloneBytes(slot.bytes.subarray(slot.at, all[slot.position + 1]?.at));
-    return { ...slot, bytes, at: 0 };
-  });
-}
-
 /** It names the page's block, which never changes. */
-function lookUpKey({ entryIndex, blockStart }: JobPage, name: SlotName, value: number): string {
-  return `${entryIndex} ${blockStart} ${name} ${value}`;
+function lookUpKey({ entryIndex, blockStart }: JobPage, name: Name): string {
+  return `${entryIndex} ${blockStart} ${typeof name} ${name}`;
 }
 
 function isSameBlock(a: JobPage, b: JobPage): boolean {
