@@ -112,6 +112,8 @@ function removeArchived(
       LINKS_PER_ITEM,
     ))
       setSide(context, key);
+  for (const { serial } of page.state === 'failed' ? free : [])
+    reviewKeptLater(context, jobs.firstEdge(page.tenant, SIDE.KEEPER, serial));
   return left;
 }
 

@@ -1,7 +1,9 @@
 // Children that outlast their time on disk, because their parent needs them, take no room once it no longer does.
 
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { EngineDriver, jobsCommand } from '../../../testing.ts';
+import { Jobs } from '../records/state.ts';
 
 const CHILDREN = 50;
 
@@ -62,3 +64,25 @@ test.each(['retried', 'removed'])(
     expect(count).toBeGreaterThan(1);
   },
 );
+
+test('the children of a parent that is removed from its page go with it', () => {
+  const { driver, pop, settle } = start();
+  const children = ['good', 'bad'].map((id) => ({
+    id,
+    queue: 'c',
+    partition: id,
+    group: 'g',
+    keepSeconds: 1,
+  }));
+  const step = { id: 'p0', leaseId: pop('p0').lease };
+  driver.plan({ ...jobsCommand(children, driver.mintId(2)), step });
+  driver.plan({ kind: 'changeJob', id: 'bad', action: 'cancel' });
+  settle(pop('good', 'c').messages);
+  settle([]);
+  const jobs = driver.replica.state.feature(Jobs);
+  const isArchived = (id: string) => jobs.archive.withId(DEFAULT_TENANT, id) !== undefined;
+  expect(['p0', 'good'].map(isArchived)).toEqual([true, true]);
+  driver.plan({ kind: 'removeJobs', queue: 'q', olderThanUs: 0 });
+  settle([]);
+  expect(jobs.find(DEFAULT_TENANT, 'good')).toBeUndefined();
+});
