@@ -78,6 +78,8 @@ test('the children of a parent that is removed from its page go with it', () => 
   driver.plan({ ...jobsCommand(children, driver.mintId(2)), step });
   driver.plan({ kind: 'changeJob', id: 'bad', action: 'cancel' });
   settle(pop('good', 'c').messages);
+  settle(pop('bad', 'c').messages);
+  driver.wait(600);
   settle([]);
   const jobs = driver.replica.state.feature(Jobs);
   const isArchived = (id: string) => jobs.archive.withId(DEFAULT_TENANT, id) !== undefined;
