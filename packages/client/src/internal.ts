@@ -22,6 +22,8 @@ export {
   linkSummary,
 } from './admin/health-rules.ts';
 export { findPoolOverride } from './admin/pool-overrides.ts';
+export { timelineBars } from './admin/timeline-bars.ts';
+export type { TimelineBar } from './admin/timeline-bars.ts';
 export { durationMs } from './input/arguments.ts';
 export { encodeItem } from './produce/items.ts';
 export type { Item } from './produce/items.ts';

@@ -14,6 +14,7 @@ import { stringifyJson } from '../conventions/json.ts';
 import { printPages } from '../conventions/pages.ts';
 import { parseCount, parseDuration, parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
+import { addHistory } from './job-history.ts';
 import { addSubmit } from './job-submit.ts';
 import { shortTime } from './message-columns.ts';
 
@@ -28,6 +29,7 @@ export function addJob(program: Command, context: CliContext): void {
   addSubmit(job, context);
   addLists(job, context);
   addGet(job, context);
+  addHistory(job, context);
   addChanges(job, context);
   addRemove(job, context);
 }
@@ -109,12 +111,14 @@ function addGet(job: Command, context: CliContext): void {
           ['Key', status.key],
           ['Waiting for', status.waitingFor],
           ['Depends on', status.dependsOn?.join(', ')],
-          ['Parent', status.parent && `${status.parent} (step ${status.parentStep})`],
+          ['Wakes', status.wakeAt],
+          ['Parent', parentText(status)],
           ['Step', status.step],
           ['Children', status.children && childrenText(status.children)],
           ['Attempts', status.attempts],
           ['Submitted', status.submittedAt],
           ['Due', status.dueAt],
+          ['Deadline', status.deadlineAt],
           ['Started', status.startedAt],
           ['Finished', status.finishedAt],
           ['Updated', status.updatedAt],
@@ -122,6 +126,7 @@ function addGet(job: Command, context: CliContext): void {
           ['Progress', jsonOf(status.progress)],
           ['Result', jsonOf(status.result)],
           ['Error', status.error],
+          ['History', status.historyLength ? `queen-ts job history ${id}` : undefined],
           ['Repair', repairOf(status)],
         ]);
         out.section(status.errorStack?.split('\n') ?? [], [
@@ -163,16 +168,18 @@ function addChanges(job: Command, context: CliContext): void {
     `queen-ts job cancel ${ID} --yes`,
   ])
     .argument('<id>', 'the id of the job', parseName)
-    .option('--force', 'also end the lease that holds it')
+    .option('--force', 'also end the lease that holds it, and let no task compensate')
     .action((id: string, options: ConnectionOptions & ConfirmOptions & { force?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
         const handle = queen.job(id);
         const { queue } = await handle.status();
         await confirm(context, options, `Cancel the job ${id} in ${queue}?`);
-        if (await handle.cancel({ force: options.force }))
-          return out.result({ id, state: 'cancelled' }, `Cancelled the job ${id}.`);
-        const { state } = await handle.status();
-        throw new CliError(`the job has already ended as ${state}`, EXIT.NOTHING);
+        const isCancelled = await handle.cancel({ force: options.force });
+        const { state, cancelRequested } = await handle.status();
+        if (!isCancelled) throw new CliError(`the job has already ended as ${state}`, EXIT.NOTHING);
+        const rest = ' It is still open while its task compensates: --force ends it at once.';
+        const text = `Cancelled the job ${id}.${cancelRequested ? rest : ''}`;
+        out.result({ id, state, cancelRequested }, text);
       }),
     );
 }
@@ -231,12 +238,20 @@ function childrenText({ total, ...counts }: NonNullable<JobStatus['children']>):
   ].join(', ');
 }
 
-function stateOf({ state, leaseExpired }: JobStatus): string {
-  return leaseExpired ? `${state} (lease expired)` : state;
+function parentText({ parent, parentStep }: JobStatus): string | undefined {
+  return parentStep === undefined ? parent : `${parent} (step ${parentStep})`;
 }
 
-function repairOf({ id, state, failedWith, hasDependents }: JobStatus): string | undefined {
-  if (state !== 'failed' || failedWith === 'dependency') return undefined;
+function stateOf({ state, leaseExpired, cancelRequested }: JobStatus): string {
+  if (leaseExpired) return `${state} (lease expired)`;
+  return cancelRequested ? `${state} (cancelling)` : state;
+}
+
+function repairOf(status: JobStatus): string | undefined {
+  const { id, state, failedWith, hasDependents, compensated, parent, parentStep } = status;
+  if (state !== 'failed' || failedWith === 'dependency' || compensated) return undefined;
+  // A child that a task has called runs again with its parent.
+  if (parent !== undefined && parentStep === undefined) return `queen-ts job get ${parent}`;
   return `queen-ts job retry ${id}${hasDependents ? ' --dependents' : ''}`;
 }
 

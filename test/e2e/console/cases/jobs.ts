@@ -1,5 +1,6 @@
 // The Jobs page.
 
+import { event, task } from '@queen-ts/client';
 import { expect, test } from 'vitest';
 import { button, confirm, expectText, link, openDialog, rowsOf, WAIT_MS } from '../browser.ts';
 import { at, hostile, tokenOf } from '../scene.ts';
@@ -40,6 +41,30 @@ export function jobCases(scene: () => Scene): void {
     );
     expect(await Promise.all(ends)).toEqual([hostile('result'), 'job_cancelled']);
     await expect(scene().queen.job(done.id).status()).rejects.toThrow('there is no job');
+  });
+
+  test("shows a task's steps as a timeline, and ends one that is cancelling", async () => {
+    const claims = { role: 'admin', tenant: 'tasks' };
+    const queen = scene().connect(claims);
+    const order = task('order', {
+      async run(_, { step }) {
+        await step.run(hostile('charge'), () => hostile('receipt'));
+        await step.sleep('cool-off', '1h').catch(() => step.waitForEvent('refund', event('paid')));
+      },
+    });
+    await using _worker = queen.work([order]);
+    const job = await queen.submit(order, 1);
+    await expect.poll(() => job.history(), POLL).toHaveLength(2);
+    await job.cancel();
+    const page = await scene().open(at('jobs'), { token: tokenOf(claims) });
+    await link(page, job.id).click();
+    await expectText(
+      page.getByRole('list', { name: 'Timeline' }),
+      /charge<script>.* run .*"receipt<script>.* cool-off sleep, failed .* Waits for the event paid/,
+    );
+    await page.keyboard.press('Escape');
+    await confirm(await openDialog(page, 'Cancel job'), 'Cancel job', 'Cancelled the job');
+    expect(await job.status()).toMatchObject({ state: 'cancelled' });
   });
 
   test('filters jobs on a phone, follows a dependency to its stack, and retries and cancels a selection', async () => {

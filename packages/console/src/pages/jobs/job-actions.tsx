@@ -1,6 +1,6 @@
 // Retry and cancel, for one job or a selection.
 
-import type { JobState, JobStatus } from '@queen-ts/client';
+import type { JobStatus } from '@queen-ts/client';
 import { isJobOpen } from '@queen-ts/client/internal';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
@@ -14,9 +14,9 @@ const KINDS = [
     method: 'retry',
     verb: 'Retry',
     done: 'Retried',
-    appliesTo: (state: JobState) => state === 'failed',
+    appliesTo: ({ state, compensated }: JobStatus) => state === 'failed' && !compensated,
     effect:
-      'A retried job goes to the end of its partition, and runs again. Of a pipeline, only the failed children do.',
+      'A retried job goes to the end of its partition, and runs again. Of a pipeline, only the failed children do, and a task goes on at the failed step.',
     obstacle:
       'had no dead letter to replay, a failed dependency, a child that cannot run again, or the key of an open job',
   },
@@ -24,9 +24,9 @@ const KINDS = [
     method: 'cancel',
     verb: 'Cancel',
     done: 'Cancelled',
-    appliesTo: isJobOpen,
+    appliesTo: ({ state }: JobStatus) => isJobOpen(state),
     effect:
-      'A cancelled job does not start, and a running handler is asked to stop. Its children are cancelled, and jobs that depend on it fail.',
+      'A cancelled job does not start, and a running handler is asked to stop. Its children are cancelled, and jobs that depend on it fail. A task may first compensate, unless it is already cancelling.',
     obstacle: 'had already ended',
   },
 ] as const;
@@ -47,7 +47,7 @@ interface Props {
 /** A button for each action that applies to one of the jobs. */
 export function JobActions({ jobs, onDone }: Props): ReactNode {
   return KINDS.map((kind) => {
-    const own = jobs.filter(({ state }) => kind.appliesTo(state));
+    const own = jobs.filter(kind.appliesTo);
     const label = `${kind.verb} ${onDone ? plural(own.length, 'job') : 'job'}`;
     return (
       own.length > 0 && (
@@ -101,7 +101,9 @@ async function run(
 ): Promise<string> {
   const changed: JobStatus[] = [];
   for (const job of method === 'retry' ? jobs.toReversed() : jobs) {
-    const change = method === 'retry' ? retry(job, dependents) : bulkQueen.job(job.id).cancel();
+    const cancel = (): Promise<boolean> =>
+      bulkQueen.job(job.id).cancel({ force: job.cancelRequested });
+    const change = method === 'retry' ? retry(job, dependents) : cancel();
     if (await orMissing(change)) changed.push(job);
     onDone?.(job.id);
   }

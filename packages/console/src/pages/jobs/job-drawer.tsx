@@ -1,4 +1,4 @@
-// Everything about one job, with its pipeline and the jobs that it depends on.
+// Everything about one job, with its pipeline or timeline, and the jobs that it depends on.
 
 import type { JobStatus } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
@@ -19,6 +19,7 @@ import { findJob } from './find-job.ts';
 import { JobActions } from './job-actions.tsx';
 import { durationOf, JobLink, Progress, State, Summary } from './job-values.tsx';
 import { PipelineTree } from './pipeline-tree.tsx';
+import { Timeline } from './timeline.tsx';
 
 const DEPENDENCY_COLUMNS: readonly Column<{ id: string; job: JobStatus | null }>[] = [
   { header: 'Job', kind: 'name', cell: ({ id }) => <JobLink id={id} /> },
@@ -64,7 +65,8 @@ function Details({ job, nowMs }: { readonly job: JobStatus; readonly nowMs: numb
           <Text>{error}</Text>
         </Notice>
       )}
-      {(job.step ?? job.parent) !== undefined && <PipelineTree job={job} />}
+      {(job.step ?? job.parentStep) !== undefined && <PipelineTree job={job} />}
+      {Boolean(job.historyLength) && <Timeline key={job.id} job={job} nowMs={nowMs} />}
       <Facts
         of={{
           Id: <Id>{job.id}</Id>,
@@ -74,10 +76,12 @@ function Details({ job, nowMs }: { readonly job: JobStatus; readonly nowMs: numb
           ),
           Group: group && <NameLink href={links.group(group, queue)}>{group}</NameLink>,
           Key: key && <Id>{key}</Id>,
+          'Called by': job.parent && job.parentStep === undefined && <JobLink id={job.parent} />,
           Progress: job.progress !== undefined && <Progress job={job} />,
           Attempts: job.attempts,
           Submitted: job.submittedAt && <Time value={job.submittedAt} />,
           Due: job.dueAt && <Time value={job.dueAt} />,
+          Deadline: job.deadlineAt && <Time value={job.deadlineAt} />,
           Started: job.startedAt && <Time value={job.startedAt} />,
           Finished: job.finishedAt && <Time value={job.finishedAt} />,
           Duration: durationOf(job, nowMs),

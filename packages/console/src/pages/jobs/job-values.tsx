@@ -36,7 +36,8 @@ export function JobLink({ id }: { readonly id: string }): ReactNode {
 }
 
 /** The state as a badge. */
-export function State({ job: { state, leaseExpired } }: Props): ReactNode {
+export function State({ job: { state, leaseExpired, cancelRequested } }: Props): ReactNode {
+  if (cancelRequested) return <Badge tone="warning">cancelling</Badge>;
   if (leaseExpired) return <Badge tone="warning">lease expired</Badge>;
   return <Badge tone={TONES[state]}>{state}</Badge>;
 }
@@ -75,14 +76,25 @@ export function Summary({ job }: Props): ReactNode {
         {job.children?.completed} of {job.children?.total} children completed
       </span>
     );
+  if (waitingFor === 'step')
+    return (
+      <span className="muted">
+        Waits for a step
+        {job.wakeAt && (
+          <>
+            , which ends at the latest <RelativeTime value={job.wakeAt} />
+          </>
+        )}
+      </span>
+    );
   if (error !== undefined && state !== 'running')
     return (
       <span className={`toned ${state === 'failed' ? 'bad' : 'warning'}`}>
         <Text>{error}</Text>
       </span>
     );
-  // A pipeline is in its first attempt between its steps.
-  if (state === 'waiting' && attempts > Math.min(step, 1))
+  // A pipeline or a task is in its first attempt between its steps.
+  if (state === 'waiting' && attempts > Math.min(step + (job.historyLength ?? 0), 1))
     return <span className="toned warning">Waits for attempt {attempts + 1}</span>;
   return result === undefined ? <Progress job={job} /> : <JsonPreview value={result} />;
 }
