@@ -10,7 +10,7 @@ import type { Entry } from '@queen-ts/raft';
 import { HandoutFacts } from '../simulation/facts/handouts.ts';
 import { Ledger } from '../simulation/facts/ledger.ts';
 import { GivingUp } from '../simulation/invariants/giving-up.ts';
-import type { Host, Request, Script } from '../simulation/mixed/scene.ts';
+import type { Host, Request, Script, Workload } from '../simulation/mixed/scene.ts';
 import { MixedWorkload, PROGRESS } from '../simulation/mixed/workload.ts';
 import { replaceMethod } from '../simulation/mutants/mutant.ts';
 import { Dice } from '../simulation/world/dice.ts';
@@ -39,13 +39,18 @@ export class MixedRun implements Host {
   readonly #trace: unknown[][] = [];
   readonly #seed: number;
   readonly #replicas: Replicas;
-  readonly #workload: MixedWorkload;
+  readonly #workload: Workload;
   readonly #givingUp = new GivingUp(this);
   #clients: Client[] = [];
   #nowUs = START_US;
   #isDiskFull = false;
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    workloadOf = (host: Host): Workload =>
+      new MixedWorkload(host, { hasPool: seed % 3 === 0, hasPipelines: seed % 4 === 1 }),
+    limits: Partial<EngineLimits> = {},
+  ) {
     this.#seed = seed;
     this.dice = new Dice(seed, 1);
     const small: Partial<EngineLimits> = {
@@ -56,12 +61,9 @@ export class MixedRun implements Host {
       scanBytesMax: 16,
       stretchShare: 1 / 16_384,
     };
-    this.#replicas = new Replicas(this.dice.chance(0.5) ? small : {});
+    this.#replicas = new Replicas({ ...(this.dice.chance(0.5) && small), ...limits });
     this.#replicas.compareEvery = 32;
-    this.#workload = new MixedWorkload(this, {
-      hasPool: seed % 3 === 0,
-      hasPipelines: seed % 4 === 1,
-    });
+    this.#workload = workloadOf(this);
   }
 
   hashKey(): Uint32Array {
@@ -207,12 +209,12 @@ export class MixedRun implements Host {
     this.#trace.push([`entry ${entry.index} at ${(this.#nowUs - START_US) / 1e6} s`]);
     this.ledger.take(entry, (effect, at) => {
       this.#trace.push(['effect', effect]);
-      this.#workload.checks.effect(effect, at, entry);
+      this.#workload.checks?.effect(effect, at, entry);
       const problem = this.#givingUp.effect(effect, at, entry);
       if (problem !== undefined) this.violate(this.#givingUp.name, problem);
       this.handouts.take(effect);
     });
-    this.#workload.checks.taken();
+    this.#workload.checks?.taken();
   }
 }
 

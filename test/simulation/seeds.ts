@@ -37,6 +37,9 @@ export const UPGRADE_SEEDS = [1, 2, 6, 9];
 /** Runs of the profile `ephemeral`. */
 export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
 
+/** Runs of the profile `flows`. */
+export const FLOW_SEEDS = [1, 3];
+
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = {
   current: 500,
@@ -45,6 +48,7 @@ export const RANGES = {
   neighbours: 60,
   upgrade: 100,
   ephemeral: 200,
+  flows: 40,
 } as const;
 
 /** Consecutive seeds. */
@@ -61,6 +65,7 @@ export function ciSeeds(profile: keyof typeof RANGES): number[] {
     neighbours: NEIGHBOUR_SEEDS,
     upgrade: UPGRADE_SEEDS,
     ephemeral: EPHEMERAL_SEEDS,
+    flows: FLOW_SEEDS,
   }[profile];
   return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
 }

@@ -1,5 +1,7 @@
 // Runs the scripts of the mixed workload against the cluster, and has its checks see every committed effect.
 
+import { FlowWorkload } from '../flows/workload.ts';
+import type { Workload } from '../mixed/scene.ts';
 import { PROGRESS, MixedWorkload } from '../mixed/workload.ts';
 import type { Cluster } from '../nodes/cluster.ts';
 import { ScriptRunner } from './script-runner.ts';
@@ -19,7 +21,7 @@ const LIFT_EVERY = 25;
 export class MixedClients {
   readonly #cluster: Cluster;
   readonly #runner: ScriptRunner;
-  readonly #workload: MixedWorkload;
+  readonly #workload: Workload;
   #running = 0;
   #isOver = false;
   #isDone = false;
@@ -28,18 +30,20 @@ export class MixedClients {
     this.#cluster = cluster;
     this.#runner = new ScriptRunner(cluster, 1930);
     const { sites, features } = cluster.world.profile;
-    this.#workload = new MixedWorkload(this.#runner, {
-      administers: sites === undefined,
-      hasPool: features.pool,
-      hasPipelines: features.pipelines,
-    });
+    this.#workload = features.flows
+      ? new FlowWorkload(this.#runner)
+      : new MixedWorkload(this.#runner, {
+          administers: sites === undefined,
+          hasPool: features.pool,
+          hasPipelines: features.pipelines,
+        });
     cluster.observer.suite.add({
       name: 'the checks of the mixed workload',
       taken: (): undefined => {
-        this.#workload.checks.taken();
+        this.#workload.checks?.taken();
       },
       effect: (...facts): undefined => {
-        this.#workload.checks.effect(...facts);
+        this.#workload.checks?.effect(...facts);
       },
     });
   }
@@ -64,8 +68,10 @@ export class MixedClients {
   }
 
   #think(): void {
-    const { safetyUs } = this.#cluster.world.profile;
-    this.#runner.after(this.#runner.dice.between(1, Math.ceil(safetyUs * THINK_SHARE)), () => {
+    const { safetyUs, features } = this.#cluster.world.profile;
+    // A flow takes many scripts.
+    const share = features.flows ? THINK_SHARE / 4 : THINK_SHARE;
+    this.#runner.after(this.#runner.dice.between(1, Math.ceil(safetyUs * share)), () => {
       if (!this.#cluster.isFounded) this.#think();
       else if (!this.#isOver) this.#runner.run(this.#workload.next(), () => this.#think());
       else if (--this.#running === 0) this.#finish(0);

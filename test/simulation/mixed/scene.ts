@@ -18,7 +18,9 @@ import type {
 import type { HandoutFacts } from '../facts/handouts.ts';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
 import type { Ledger, PartitionFacts } from '../facts/ledger.ts';
+import type { FLOW_EVENTS } from '../flows/workload.ts';
 import type { Dice } from '../world/dice.ts';
+import type { MixedChecks } from './checks.ts';
 
 /** The workload has a tenant of its own, so that its quotas and deletions leave other clients alone. */
 export const TENANT = 'mixed';
@@ -82,6 +84,18 @@ export interface Host {
   violate(property: string, message: string): void;
 }
 
+/** The scripts of one run. */
+export interface Workload {
+  /** It sees each effect before the ledger does, and is told when the ledger has taken in an entry. */
+  readonly checks?: Pick<MixedChecks, 'effect' | 'taken'>;
+  /** What keeps the run from ending, if anything does. */
+  readonly unfinished: string | undefined;
+  /** The script of a client that is free. */
+  next(): Script;
+  /** Works off one round of what is left. Repeat it until nothing is {@link unfinished}. */
+  finish(liftsLimits: boolean): Script;
+}
+
 /** What must happen in some run, because a workload that does nothing violates nothing either. */
 export const MIXED_EVENTS = [
   'conditionMet',
@@ -110,7 +124,7 @@ export const MIXED_EVENTS = [
   'jobChildShared',
   'poolKeyFilled',
 ] as const;
-export type MixedEvent = (typeof MIXED_EVENTS)[number];
+export type MixedEvent = (typeof MIXED_EVENTS | typeof FLOW_EVENTS)[number];
 
 /** The state of one run's clients. */
 export class Scene {

@@ -8,7 +8,7 @@ import * as operator from './operators.ts';
 import { presetOptions } from './options.ts';
 import { append, link, push, repeatWithPriority, setTimer } from './producers.ts';
 import { GROUP, QUEUES, READERS, Scene, SOURCES, SUBJECTS, submit } from './scene.ts';
-import type { Host, Script } from './scene.ts';
+import type { Host, Script, Workload } from './scene.ts';
 import { Subject } from './subjects.ts';
 
 export const PROGRESS = 'everything makes progress once faults and quotas are lifted';
@@ -18,7 +18,7 @@ const OPEN_LIMITS = { rate: undefined, partitionRate: undefined, maxInFlight: un
 /** Under a small `popBytesMax`, a pop brings one message, and routes can have copied hundreds. */
 const POPS_PER_ROUND = 20;
 
-export class MixedWorkload {
+export class MixedWorkload implements Workload {
   readonly checks: MixedChecks;
   readonly #scene: Scene;
   readonly #subjects: readonly Subject[];
@@ -70,7 +70,6 @@ export class MixedWorkload {
     if (hasPipelines) this.#scripts.push([() => this.checks.jobs.pipelines.act(), 24]);
   }
 
-  /** What keeps the run from ending, if anything does. */
   get unfinished(): string | undefined {
     const { routes, timers, jobs } = this.checks;
     if (jobs.stuck !== undefined) return `job ${jobs.stuck} is still held`;
@@ -82,7 +81,6 @@ export class MixedWorkload {
     return backlog && `group ${backlog.group} has not finished ${backlog.queue}`;
   }
 
-  /** The script of a client that is free. */
   next(): Script {
     const scene = this.#scene;
     if (this.#hasBegun) return scene.dice.weighted(this.#scripts)(scene);
@@ -90,7 +88,6 @@ export class MixedWorkload {
     return this.#begin();
   }
 
-  /** Works off one round of what is left. Repeat it until nothing is {@link unfinished}. */
   *finish(liftsLimits: boolean): Script {
     if (liftsLimits) {
       yield* startAll();

@@ -19,6 +19,8 @@ export interface Features {
   readonly pool?: boolean;
   /** Whether its jobs have steps and follow-ups. */
   readonly pipelines?: boolean;
+  /** Whether the workload of `../flows` takes its place. Only the profile of this name has it. */
+  readonly flows?: boolean;
   readonly kv?: boolean;
   readonly stream?: boolean;
   /** Pushes to several partitions at once, and acks by lease. */

@@ -1,5 +1,6 @@
 // The named profiles, which `--profile` chooses from. Each turns a seed into the settings of a run.
 
+import { flowLimits } from '../flows/limits.ts';
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import { CLUSTER_VERSION_MIN, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage';
@@ -28,6 +29,7 @@ export const PROFILES = {
   degraded,
   entities,
   ephemeral,
+  flows,
   impatient,
   neighbours,
   plainSites,
@@ -103,6 +105,17 @@ function entities(seed: number): Profile {
     faultEveryUs: 2 * profile.faultEveryUs,
     foundsInPeace: true,
     store: { ...profile.store, startAtUs: 0 },
+  };
+}
+
+/** Flows take the place of the other clients. */
+function flows(seed: number): Profile {
+  const profile = usual(seed, { mixed: true });
+  return {
+    ...profile,
+    features: { mixed: true, flows: true },
+    engineLimits: { ...profile.engineLimits, ...flowLimits(seed) },
+    workload: { ...profile.workload, clients: 1, readers: 0 },
   };
 }
 
