@@ -88,7 +88,7 @@ describe.for(['ordered', 'pop'])('in %s mode', (mode) => {
     const s = await flows(mode, { encryptionEnabled: true }, KEY);
     await s.post('/configure', { queue: 'c', options: { encryptionEnabled: true } });
     if (mode === 'pop') await s.send('PUT', '/consumer-groups/g/queues/c/mode', { mode });
-    const called = await s.write(await s.begin(), 0, [call('k')], SUSPEND);
+    const called = await s.write(await s.begin(), 0, [call('k', { ttlSeconds: 1 })], SUSPEND);
     expect(called).toMatchObject({ status: 'suspended', entries: [{ name: 'k', job: 'k' }] });
     const k = await s.next('batch=1', 'c');
     await s.write(k, 0, [run('paid')]);
@@ -98,6 +98,7 @@ describe.for(['ordered', 'pop'])('in %s mode', (mode) => {
     expect((await s.get('/dlq')).messages).toEqual([]);
     await s.write(second, 2, [{ kind: 'failure', steps: ['k'] }]);
     await s.ack(second, { status: 'dlq' });
+    await s.clock.advance(5000);
     expect((await s.post('/jobs/a/retry')).retried).toBe(true);
     await s.write(await s.next(), 4, [call('k', { payload: 'again' })], SUSPEND);
     const again = await s.next('batch=1', 'c');

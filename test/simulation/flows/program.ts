@@ -86,7 +86,7 @@ function moveOf(
       const hasFailed = (child: string): boolean =>
         (endOf(child)?.state ?? 'completed') !== 'completed';
       const due = operation.children.filter(
-        (it) => callAt(it) < 0 || (hasFailed(it) && callAt(it) < retriedAt!),
+        (it) => callAt(it) < 0 || (endOf(it)?.state === 'failed' && callAt(it) < retriedAt!),
       );
       const entries = due.map((job) => ({ kind: 'call', name, job }));
       if (entries.length > 0) return { entries, suspend: operation.awaits };

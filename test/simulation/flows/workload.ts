@@ -349,8 +349,6 @@ export class FlowWorkload implements Workload {
     }));
     if (flow.id.includes('-') && entries.some(({ kind }) => kind === 'retry'))
       this.#host.count('flowChildReopened');
-    // A child whose record has expired is submitted anew when its parent is retried.
-    if (flow.isRetried && flow.id.includes('-') && !this.#keepsRecords) return entries;
     check(entries);
     return entries;
   }
@@ -366,8 +364,7 @@ export class FlowWorkload implements Workload {
       const { job, deadlinePassed } = views.get(flow.id) ?? {};
       if (!isOpenState(job?.state)) this.#open.delete(flow);
       const isTold = flow.entries.some(({ kind }) => kind === 'cancel');
-      const mayBeNew = flow.isRetried && !this.#keepsRecords;
-      if (job?.state === 'completed' && (cancelled.has(flow) || isTold) && !mayBeNew)
+      if (job?.state === 'completed' && (cancelled.has(flow) || isTold))
         this.#host.violate(ENDS, `job ${flow.id} has completed after its cancellation`);
       if (job?.state === 'completed') this.#host.count('flowCompleted');
       if (job?.state === 'cancelled' && isTold) this.#host.count('flowCompensated');

@@ -91,7 +91,7 @@ function removeArchived(
   const isLinked = (slot: Slot): boolean =>
     checksLinks &&
     (LINK_KINDS.some((it) => jobs.firstEdge(page.tenant, it, slot.serial)) ||
-      (page.state === 'completed' && isKeptForParent(jobs, archivedIn(slot).job)));
+      isKeptForParent(jobs, archivedIn(slot).job));
   const left = { needed: [] as Job[], againCount: 0 };
   const free = slots.filter((slot) => {
     if (!isLinked(slot)) return true;

@@ -1,13 +1,25 @@
-// The completed children that their parent still needs.
+// The finished children that their parent still needs.
 
-import { isDurable, isOpenState } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isDurable, isOpenState } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import type { Jobs } from '../records/state.ts';
 
-/** Whether a job is a completed child whose parent may still read its result. The records tell, so an archived child needs no link. */
-export function isKeptForParent(jobs: Jobs, { state, parent, parentStep }: Job): boolean {
-  const job = state === 'completed' ? jobs.get(parent) : undefined;
-  return job?.step === parentStep + 1 && needsChildren(job);
+/**
+ * Whether a job is a completed child whose parent may still read its result, or a failed one that its parent may call
+ * again. The records tell, so an archived child needs no link.
+ */
+export function isKeptForParent(jobs: Jobs, child: Job): boolean {
+  const isCalled = hasFlag(child, JOB_FLAG.CALLED);
+  const job =
+    child.state === (isCalled ? 'failed' : 'completed') ? jobs.get(child.parent) : undefined;
+  if (job === undefined) return false;
+  return isCalled ? mayGoOn(job) : job.step === child.parentStep + 1 && needsChildren(job);
+}
+
+/** Whether a job is open, or has failed and can be retried: by its dead letter, or by the job that has called it. */
+export function mayGoOn(job: Job): boolean {
+  const canRetry = job.letter !== 0 || hasFlag(job, JOB_FLAG.CALLED);
+  return isOpenState(job.state) || (job.state === 'failed' && canRetry);
 }
 
 /** Whether a job may still read the results of the children of its latest step. */

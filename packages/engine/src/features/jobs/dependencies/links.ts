@@ -24,7 +24,7 @@ import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
-import { isKeptForParent } from './kept-children.ts';
+import { isKeptForParent, mayGoOn } from './kept-children.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -168,7 +168,7 @@ export function hasFailedDependents(jobs: Jobs, { tenant, serial }: Job): boolea
 export function mayStillRun(jobs: Jobs, edge: Uint8Array): boolean {
   const dependent = jobs.get(lastNumber(edge));
   if (keepsMessage(dependent)) return jobs.stateOf(lastNumber(edge, 1)) === 'completed';
-  return isOpenState(dependent?.state) || Boolean(dependent?.letter);
+  return dependent !== undefined && (mayGoOn(dependent) || dependent.letter !== 0);
 }
 
 /** The dependencies of a job, in their order. */

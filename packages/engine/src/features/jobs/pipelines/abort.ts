@@ -6,6 +6,7 @@ import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
 import { requestCancellation } from '../cancellation/cancel.ts';
 import { CatchUp } from '../catch-up.ts';
+import { mayGoOn } from '../dependencies/kept-children.ts';
 import { LINK_KINDS, awaitedBy, unlink } from '../dependencies/links.ts';
 import { lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import {
@@ -73,7 +74,7 @@ function isNeeded(state: State, child: Job): boolean {
 
 function needs(job: Job, child: Job): boolean {
   if (isHeldJob(job)) return job.parent === child.parent && !hasFlag(job, JOB_FLAG.TOLERANT);
-  if (isDurable(job)) return isOpenState(job.state) || (job.state === 'failed' && job.letter !== 0);
+  if (isDurable(job)) return mayGoOn(job);
   return isSuspended(job) || (hasFailedWithOther(job) && job.letter !== 0);
 }
 
