@@ -19,6 +19,9 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'complete-to-tail': [20291, 'I1 nothing acknowledged is lost'],
   'condition-ignored': [221, 'a conditional append is stored once'],
   'copy-misplaces-original': [221, 'as its original'],
+  'event-id-ignored': [1, 'repeats an event'],
+  'history-write-repeated': [1, 'a history only grows'],
+  'suspension-without-time': [1, 'is open'],
   'history-skips-block': [221, 'copie'],
   'narrowing-lost': [20296, 'a narrowed caller'],
   'confirm-fenced-commit': [149, 'a commit of the old generation'],
@@ -90,6 +93,7 @@ it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
   const seeds = ciSeeds(
     mutant.profile === 'conversion' ||
       mutant.profile === 'sites' ||
+      mutant.profile === 'flows' ||
       mutant.profile === 'ephemeral' ||
       mutant.profile === 'neighbours'
       ? mutant.profile

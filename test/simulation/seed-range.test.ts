@@ -9,6 +9,7 @@ import { replaceMethod } from './mutants/mutant.ts';
 import { runSeeds } from './runner/run-seeds.ts';
 import {
   CONVERSION_SEED,
+  FLOW_SEEDS,
   GROUP_MOVES_SEED,
   JOB_SEEDS,
   MUTANT_SEEDS,
@@ -76,6 +77,10 @@ it(
     if (isLongSuite()) seeds.push(GROUP_MOVES_SEED, ...JOB_SEEDS, ...MUTANT_SEEDS);
     const unused = watchUnused();
     const total = await runSeeds(seeds);
+    if (isLongSuite()) {
+      const ofFlows = await runSeeds([...FLOW_SEEDS, ...range(RANGES.flows)], 'flows');
+      expect(ofFlows('flowSuspended') * ofFlows('flowCompensated')).toBeGreaterThan(0);
+    }
     if (isLongSuite()) expect([...unused], 'commands and options without a generator').toEqual([]);
     expect(total('committed')).toBeGreaterThan(seeds.length);
     if (isLongSuite())

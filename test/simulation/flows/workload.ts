@@ -186,7 +186,7 @@ export class FlowWorkload implements Workload {
     const fields = { queue, group: GROUP, batch: 1, leaseSeconds: 1 };
     const outcome = yield* submit(popCommand(fields, this.#scene.mint()));
     if (outcome?.kind !== 'pop' || outcome.claims.length === 0) return undefined;
-    const { partitionNumber: partition, spans, handouts: out, steps } = outcome.claims[0]!;
+    const { partitionNumber: partition, spans, handouts: out, steps, jobs } = outcome.claims[0]!;
     const offset = spans[0]!.baseOffset + spans[0]!.first;
     const { transactionId, data } = this.#host.ledger.partition(partition)!.messages[offset]!;
     const flow = this.#flowOf(data[1] as string);
@@ -200,6 +200,13 @@ export class FlowWorkload implements Workload {
       out.generations[0]!,
     ];
     const [step, { leaseId }, gotAt] = [stepAt(steps, offset), outcome, this.#clock++];
+    const delivery = { flow, step, partition, transactionId, leaseId, receipt, gotAt };
+    if (jobs === undefined) {
+      // An erasure that was interrupted has ended the job, and left its message.
+      if (![...this.#erasures].some((it) => it(flow)))
+        this.#host.violate(ENDS, `job ${flow.id} is delivered as a plain message`);
+      return void (yield* this.#ack(delivery, 'completed'));
+    }
     const former = this.#abandoned.get(flow);
     if (former !== undefined && former.gotAt < sentAt) {
       this.#abandoned.delete(flow);
@@ -208,7 +215,7 @@ export class FlowWorkload implements Workload {
         this.#host.count('flowZombieStopped');
     }
     if (receipt === undefined) yield* this.#checkOrder(partition, offset, flow);
-    return { flow, step, partition, transactionId, leaseId, receipt, gotAt };
+    return delivery;
   }
 
   /** The job before one that is delivered has ended, unless it may have been opened again. */

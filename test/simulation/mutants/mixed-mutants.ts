@@ -1,6 +1,6 @@
 // Planted bugs of the features that the mixed workload uses.
 
-import { Engine } from '@queen-ts/engine';
+import { Engine, Jobs } from '@queen-ts/engine';
 import {
   Skips,
   Copies,
@@ -10,18 +10,30 @@ import {
   Reserve,
   Submitter,
 } from '@queen-ts/engine/testing';
-import type { Command } from '@queen-ts/protocol';
+import type { Command, HistoryWrite } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
 
 /** A bug that loses a part of some commands on their way to the planner. */
-function changing(change: (command: Command) => Command): () => () => void {
+function changing(change: (command: Command, engine: Engine) => Command): () => () => void {
   return () =>
     replaceMethod(Engine.prototype, 'plan', (plan) => {
       return function (this: Engine, command, request) {
-        return plan.call(this, change(command), request);
+        return plan.call(this, change(command, this), request);
       };
     });
+}
+
+/** The same for the writes of histories. */
+function changingWrites(
+  change: (write: HistoryWrite, history: { length: number }) => HistoryWrite,
+): () => () => void {
+  return changing((it, { state }) => {
+    if (it.kind !== 'jobHistories') return it;
+    const historyOf = (id: string) => state.feature(Jobs).find(it.access!.tenant, id)?.history;
+    const writes = it.writes.map((write) => change(write, historyOf(write.id) ?? { length: 0 }));
+    return { ...it, writes };
+  });
 }
 
 /** All of them. */
@@ -106,6 +118,24 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     install: changing((it) =>
       it.kind === 'jobs' && it.step ? { ...it, step: { ...it.step, continues: true } } : it,
     ),
+  },
+  {
+    name: 'history-write-repeated',
+    what: 'a write is stored although its worker has not seen the entries before it',
+    profile: 'flows',
+    install: changingWrites((write, { length }) => ({ ...write, from: length })),
+  },
+  {
+    name: 'suspension-without-time',
+    what: 'a job that is suspended again forgets when to wake',
+    profile: 'flows',
+    install: changingWrites((write) => ({ ...write, dueMs: undefined })),
+  },
+  {
+    name: 'event-id-ignored',
+    what: 'an event counts as often as it is sent',
+    profile: 'flows',
+    install: changing((it) => (it.kind === 'jobEvent' ? { ...it, eventId: undefined } : it)),
   },
   {
     name: 'step-loses-children',
