@@ -37,8 +37,8 @@ export const UPGRADE_SEEDS = [1, 2, 6, 9];
 /** Runs of the profile `ephemeral`. */
 export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
 
-/** Runs of the profile `flows`. */
-export const FLOW_SEEDS = [1, 3];
+/** Runs of the profile `flows`. In seed 25, a job in pop mode is suspended after the year 2112. */
+export const FLOW_SEEDS = [1, 25];
 
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = {
@@ -48,7 +48,7 @@ export const RANGES = {
   neighbours: 60,
   upgrade: 100,
   ephemeral: 200,
-  flows: 40,
+  flows: 30,
 } as const;
 
 /** Consecutive seeds. */

@@ -167,8 +167,9 @@ export class FlowWorkload implements Workload {
     let entries = yield* this.#history(flow, 'leader');
     if (entries !== undefined) flow.delivered(step, entries, suspension);
     while (entries !== undefined && !(mayFail && dice.chance(0.05))) {
-      const move = nextMove(flow.id, this.#programs.get(flow.id)!, entries);
+      let move = nextMove(flow.id, this.#programs.get(flow.id)!, entries);
       if (typeof move === 'string') return yield* this.#ack(delivery, move);
+      if (move.entries.length > 0 && dice.chance(0.3)) move = { entries: move.entries };
       let result = yield* this.#write(delivery, entries.length, move);
       if (result === undefined || (mayFail && dice.chance(0.1)))
         result = yield* this.#write(delivery, entries.length, move);

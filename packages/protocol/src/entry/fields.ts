@@ -5,7 +5,7 @@ import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import type { Id128 } from '../commands/ids.ts';
 
 /** Largest distance of a time to its entry's: keeps the zigzag form within 53 bits. */
-const DISTANCE_MAX = 2 ** 52 - 1;
+export const DISTANCE_MAX = 2 ** 52 - 1;
 
 /** Writes an id as four little-endian u32, first word first. */
 export function writeId(writer: ByteWriter, id: Id128): void {

@@ -18,10 +18,10 @@ import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, HELD_US, EXIT, ZERO_ID } from './effects.ts';
 import type { HandoutPutEffect, HandoutResetEffect, HandoutSettleEffect } from './effects.ts';
-import { readId, readTime, writeId, writeTime } from './fields.ts';
+import { DISTANCE_MAX, readId, readTime, writeId, writeTime } from './fields.ts';
 
 /** Stands for `HELD_US`, which is too far from any entry's time to be written as a distance. */
-const HELD_TIME = -1;
+const heldTime = (nowUs: number): number => Math.max(-1, nowUs - DISTANCE_MAX);
 
 const HANDOUT_FLAG = {
   LEASED: 1,
@@ -96,7 +96,7 @@ export function writeHandoutPut(writer: ByteWriter, effect: HandoutPutEffect, no
   writer.varint(effect.offset);
   writer.varint(effect.count);
   writer.u8(flags);
-  writeTime(writer, effect.visibleUs === HELD_US ? HELD_TIME : effect.visibleUs, nowUs);
+  writeTime(writer, effect.visibleUs === HELD_US ? heldTime(nowUs) : effect.visibleUs, nowUs);
   writeTime(writer, effect.deliveredUs, nowUs);
   if (isLeased) writeId(writer, claimId);
   if (isRepeated) {
@@ -122,7 +122,7 @@ export function readHandoutPut(reader: ByteReader, nowUs: number): HandoutPutEff
   }
   const has = (flag: number): boolean => (flags & flag) !== 0;
   const time = readTime(reader, nowUs);
-  const visibleUs = time === HELD_TIME ? HELD_US : time;
+  const visibleUs = time === heldTime(nowUs) ? HELD_US : time;
   const deliveredUs = readTime(reader, nowUs);
   const claimId = has(HANDOUT_FLAG.LEASED) ? readId(reader) : ZERO_ID;
   const isRepeated = has(HANDOUT_FLAG.REPEATED);
