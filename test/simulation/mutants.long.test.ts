@@ -21,7 +21,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'copy-misplaces-original': [221, 'as its original'],
   'event-id-ignored': [1, 'repeats an event'],
   'history-write-repeated': [1, 'a history only grows'],
-  'suspension-without-time': [1, 'is open'],
+  'suspension-without-time': [3, 'is open'],
   'history-skips-block': [221, 'copie'],
   'narrowing-lost': [20296, 'a narrowed caller'],
   'confirm-fenced-commit': [149, 'a commit of the old generation'],

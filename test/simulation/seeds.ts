@@ -38,7 +38,7 @@ export const UPGRADE_SEEDS = [1, 2, 6, 9];
 export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
 
 /** Runs of the profile `flows`. In seed 25, a job in pop mode is suspended after the year 2112. */
-export const FLOW_SEEDS = [1, 25];
+export const FLOW_SEEDS = [1, 3, 25];
 
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = {

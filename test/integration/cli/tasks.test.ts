@@ -33,7 +33,7 @@ test('a timeline shows steps and events, and a cancellation says that the job is
   expect((await run('job get o')).out).toMatch(/\(cancelling\)[^]*queen-ts job history o/);
   await run('job cancel o --yes --force');
   expect(await run('job event o approval')).toMatchObject({
-    code: expect.toSatisfy((it) => it > 0),
-    err: expect.stringContaining('has ended as cancelled'),
+    code: 1,
+    error: expect.stringContaining('has ended as cancelled'),
   });
 });

@@ -116,6 +116,8 @@ function flows(seed: number): Profile {
     features: { mixed: true, flows: true },
     engineLimits: { ...profile.engineLimits, ...flowLimits(seed) },
     workload: { ...profile.workload, clients: 1, readers: 0 },
+    faultEveryUs: 2 * profile.faultEveryUs,
+    foundsInPeace: true,
   };
 }
 
