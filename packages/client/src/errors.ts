@@ -121,9 +121,10 @@ export function isError(value: unknown): value is Error {
 
 /** The text of anything that was thrown. */
 export function messageOf(error: unknown): string {
-  if (isError(error)) return error.message || error.name;
+  // Some libraries put an object into `message`.
+  const shown: unknown = isError(error) ? error.message || error.name : error;
   try {
-    return typeof error === 'string' ? error : (JSON.stringify(error) ?? 'undefined');
+    return typeof shown === 'string' ? shown : (JSON.stringify(shown) ?? 'undefined');
   } catch {
     return 'an error that cannot be shown as text';
   }

@@ -2,7 +2,7 @@
 
 import { Postgres } from '@queen-ts/bench/postgres';
 import { reservePort, TestAuthority } from '@queen-ts/base/testing';
-import { JsonText } from '@queen-ts/client';
+import { JsonText, task } from '@queen-ts/client';
 import { Outbox } from '@queen-ts/client/outbox';
 import { expect, onTestFinished, vi } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
@@ -10,6 +10,22 @@ import { usePostgres } from '../../support/postgres.ts';
 import { outbox, range, startOutbox, test } from './fixture.ts';
 
 const postgres = usePostgres();
+
+test('a task takes the place of a queue', async () => {
+  const { relay, connect, left, queen } = await startOutbox(postgres);
+  const client = await connect();
+  const double = task('double', { partition: (n) => n, run: (n) => 2 * n });
+  const debounced = task('debounced', { debounce: { key: () => 'k', wait: '1s' } });
+  const first = await outbox.submit(client, double, 1, { id: 'first' });
+  const [second] = await outbox.submit(client, [{ queue: double, payload: 2, dependsOn: [first] }]);
+  await expect(outbox.submit(client, debounced)).rejects.toThrow('cannot debounce');
+  await expect(outbox.submit(client, double, 1, { key: 'k' })).rejects.toThrow('no option "key"');
+  await relay();
+  await left();
+  void queen.work(double);
+  expect(await queen.job(second.id).result()).toBe(4);
+  expect(await queen.job('first').status()).toMatchObject({ partition: '1', result: 2 });
+});
 
 test('a list of rows is one INSERT, and keeps its order', async () => {
   const { relay, connect, left, stored, queen } = await startOutbox(postgres);

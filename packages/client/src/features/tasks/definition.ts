@@ -19,7 +19,7 @@ export const DEFINITION: unique symbol = Symbol.for('queen-ts.task');
 export const TASK_GROUP = 'tasks';
 
 export const RETRY_OPTIONS = ['retries', 'backoff', 'timeout'];
-export const JOB_OPTIONS = ['id', 'delay', 'deliverAt', 'priority', 'key', 'dependsOn'];
+const JOB_OPTIONS = ['id', 'delay', 'deliverAt', 'priority', 'key', 'dependsOn'];
 
 /** The broker's limits. */
 const WAITS_MAX = 32;

@@ -67,6 +67,10 @@ export class Delivery implements Port {
     return this.#attempt?.host.isStopping === true;
   }
 
+  confirm(): Promise<void> | undefined {
+    return this.#attempt?.claim.confirm?.();
+  }
+
   progress(value: unknown): PromiseLike<void> {
     return this.#context.progress(value);
   }

@@ -274,6 +274,6 @@ function failureOfChild({ job, state, error = '' }: Entry): StepFailure {
   const match = state === 'failed' ? ERROR_TEXT.exec(text) : null;
   if (match !== null)
     return { name: match[1]!, message: text.slice(match[0].length), code: match[2], stack };
-  const message = `the child ${job} is ${state}${text && `: ${text}`}`;
+  const message = `the child ${job} has ended as ${state}${text && `: ${text}`}`;
   return { name: 'StepError', message, code: `child_${state}`, stack };
 }

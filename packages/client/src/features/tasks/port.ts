@@ -35,6 +35,8 @@ export interface Port {
   listener: AttemptListener | undefined;
   /** Resolves with undefined if an entry is too large. Any other refusal rejects, with the error that ends the attempt. */
   exchange(request: StepsRequest): Promise<StepsResponse | undefined>;
+  /** Waits until it is known whether the lease still holds. Undefined when that is known now. */
+  confirm?(): Promise<void> | undefined;
   progress(value: unknown): PromiseLike<void>;
   /** Creates the queue of a child. */
   prepare(policy: Policy): Promise<void> | undefined;

@@ -53,6 +53,8 @@ export class Run implements StepHost, AttemptListener {
   #halt: { readonly error: unknown; isOver: boolean } | undefined;
   /** While the history is loaded or the job may be suspended, no step starts or ends. */
   #request: 'plain' | 'exclusive' | undefined;
+  /** The code has blocked the process, so the lease may have ended. */
+  #doubt: Promise<void> | undefined;
   #isSettling = false;
   /** Whether the code has asked for a step or has ended since the latest request to suspend. */
   #hasMoved = false;
@@ -160,7 +162,13 @@ export class Run implements StepHost, AttemptListener {
 
   #start(step: Step): void {
     if (this.port === undefined || this.#request === 'exclusive' || this.#halt) return;
-    if (step.kind !== 'run' || !this.port.isStopping) this.replay.start(step);
+    if (step.kind !== 'run') return this.replay.start(step);
+    if (this.port.isStopping || this.#doubt !== undefined) return;
+    this.#doubt = this.port.confirm?.()?.then(() => {
+      this.#doubt = undefined;
+      this.#settle();
+    });
+    if (this.#doubt === undefined) this.replay.start(step);
   }
 
   /** Goes on once the code has done all that it can do now. */
@@ -197,7 +205,7 @@ export class Run implements StepHost, AttemptListener {
       for (const step of replay.drafted)
         if (step.draft!.kind !== 'run') replay.drafted.delete(step);
     if (replay.drafted.size > 0) return void this.#send();
-    if (this.#running.size > 0) return;
+    if (this.#running.size > 0 || this.#doubt !== undefined) return;
     if (this.#outcome !== undefined || (this.#halt && (this.#halt.isOver || replay.open.size > 0)))
       void this.#finish(port);
     else if (replay.due.size > 0) this.#detach().reject(GIVE_BACK);

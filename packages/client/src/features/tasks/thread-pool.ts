@@ -111,7 +111,7 @@ class TaskThread implements AttemptListener {
     if (message.type === 'loaded') this.loaded.resolve(message.policies);
     else if (message.type === 'wake') this.#runtime.wake(message.job, message.lingerMs);
     else if (port === undefined) return;
-    else if (message.type === 'call') void this.#answer(port, message);
+    else if (message.type === 'call') this.#answer(port, message).catch(this.end.bind(this));
     else if (message.type === 'progress') void port.progress(new JsonText(message.json));
     else if (message.type === 'limit') this.#limit(message.id, message.ms);
     else if (message.type === 'span') {

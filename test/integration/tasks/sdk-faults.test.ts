@@ -1,0 +1,101 @@
+// Tasks with lost responses, an outage, a lost lease, and the limits of a history.
+
+import { task } from '@queen-ts/client';
+import { expect, test } from 'vitest';
+import { intercepted } from '../sdk/on-test-broker.ts';
+import { endOf, start, stateOf, stepsOf } from './sdk-scene.ts';
+
+const child = task('child', { run: (n) => n });
+
+test.each([{}, { partition: () => 'p' }])(
+  'lost responses and an outage repeat no step, and cost no retry (%#)',
+  async (placement) => {
+    const parts = await start();
+    const { queen, clock } = parts;
+    const calls = [];
+    const bodies = { count: 0, downUntilMs: 0 };
+    const client = intercepted(parts, async (path, forward) => {
+      if (!path.includes('/jobs/steps')) return forward();
+      if (clock.now() < bodies.downUntilMs) throw new Error('down');
+      const response = await forward();
+      if ((bodies.count += 1) % 2 === 1) throw new Error('lost');
+      return response;
+    });
+    const flow = task('flow', {
+      ...placement,
+      retries: 0,
+      async run(_input, { step }) {
+        await step.run('first', () => (bodies.downUntilMs = clock.now() + 20_000) && calls.push(1));
+        await step.sleep('nap', '1m');
+        const n = await step.call('child', child, 7);
+        return step.run('last', () => calls.push(2) && n);
+      },
+    });
+    void client.work([flow, child]);
+    const job = await queen.submit(flow);
+    await clock.advance(120_000);
+    expect([await stateOf(job), await job.result(), calls]).toEqual(['completed', 7, [1, 2]]);
+    expect(await job.history()).toMatchObject([1, 1, 1, 1].map((attempts) => ({ attempts })));
+    expect((await queen.listJobs({ queue: 'child' })).rows).toHaveLength(1);
+  },
+);
+
+test('code that has blocked its process beyond the lease starts no further step', async () => {
+  const parts = await start();
+  const { queen, clock } = parts;
+  let blockedMs = 0;
+  const schedule = (delayMs, callback) => {
+    void clock.sleep(Math.max(0, delayMs)).then(() => callback?.());
+    return () => (callback = undefined);
+  };
+  const timers = { now: () => clock.now() + blockedMs, schedule };
+  const calls = [];
+  const flow = task('flow', {
+    async run(isTaken, { step, id }) {
+      if (isTaken) await queen.job(id).cancel({ force: true });
+      blockedMs += 60_000;
+      await step.run('charge', () => calls.push(isTaken));
+    },
+  });
+  void intercepted(parts, (_, forward) => forward(), { timers }).work(flow);
+  for (const isTaken of [true, false]) {
+    await queen.submit(flow, isTaken);
+    await clock.advance(100);
+  }
+  expect(calls).toEqual([false]);
+});
+
+test('an error whose message is no text fails its step like any other', async () => {
+  const { queen } = await start();
+  const odd = Object.assign(new Error('', { cause: 'why' }), { message: { status: 500 } });
+  const flow = task('flow', {
+    retries: 0,
+    run: (_input, { step }) => step.run('odd', () => Promise.reject(odd)),
+  });
+  void queen.work(flow);
+  expect(await endOf(await queen.submit(flow))).toBe('job_failed: Error: {"status":500}');
+});
+
+test('a job with too many steps fails with the cause', async () => {
+  const { queen } = await start();
+  const flow = task('flow', {
+    run: (_input, { step }) =>
+      Promise.all(Array.from({ length: 10_001 }, (_, n) => step.run('n', () => n))),
+  });
+  void queen.work(flow);
+  const job = await queen.submit(flow);
+  expect(await endOf(job)).toContain('[history_full]');
+  expect(await stepsOf(job)).toHaveLength(10_000);
+});
+
+test('jobs whose calls exceed one request together get all their children', async () => {
+  const { queen, clock } = await start();
+  const flow = task('flow', {
+    run: (_input, { step }) =>
+      Promise.all(Array.from({ length: 501 }, (_, n) => step.call('n', child, n))),
+  });
+  await Promise.all([queen.submit(flow), queen.submit(flow)]);
+  void queen.work(flow);
+  await clock.advance();
+  expect(await queen.countJobs({ queue: 'child' })).toMatchObject({ waiting: 1002 });
+});
