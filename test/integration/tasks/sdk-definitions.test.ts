@@ -91,6 +91,23 @@ test.each([
   expect(errors).toEqual('partition' in after ? [expect.stringContaining('not in order')] : []);
 });
 
+test('a worker gives its options to a queue that was deleted and created again', async () => {
+  const { queen, clock } = await start();
+  const flow = task('t', { retries: 1, run: echo });
+  void queen.work(flow);
+  await queen.run(flow, 1);
+  await queen.queue('t').delete();
+  await clock.advance(60_000);
+  await queen.run(flow, 2);
+  await clock.advance(1000);
+  expect(await queueOf(queen, 't')).toMatchObject({ mode: 'pop', preset: 'jobs', retryLimit: 1 });
+  await queen.queue('t').config({ retryLimit: 5 }).create();
+  await clock.advance(60_000);
+  await queen.run(flow, 3);
+  await clock.advance(1000);
+  expect(await queueOf(queen, 't')).toMatchObject({ retryLimit: 5 });
+});
+
 test('callers that may not configure a queue still submit and work', async () => {
   const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
   const { connect, errors } = await start({ env: { JWT_ENABLED: true, JWT_SECRET } });

@@ -56,8 +56,11 @@ async function create(http: HttpClient, policy: Policy): Promise<void> {
   }
 }
 
-/** Applies the options of a worker's definition, or logs that the caller may not. */
-export async function adoptQueue({ http, log }: Connection, policy: Policy): Promise<void> {
+/** Applies the options of a worker's definition, and resolves with the queue's id. It logs if the caller may not. */
+export async function adoptQueue(
+  { http, log }: Connection,
+  policy: Policy,
+): Promise<string | undefined> {
   const { queue } = policy;
   const isMissing = await isNew(http, queue);
   const current = isMissing ? undefined : await lookUpOptions(http, queue);
@@ -68,11 +71,12 @@ export async function adoptQueue({ http, log }: Connection, policy: Policy): Pro
     durableSteps: true,
   };
   try {
-    await http.call('POST /api/v1/configure', { body: { queue, options } });
+    return (await http.call('POST /api/v1/configure', { body: { queue, options } })).queueId;
   } catch (error) {
     if ((error as QueenError).status !== 403) throw error;
     const text = `this worker may not configure the queue "${queue}", so the options of that queue apply outside steps`;
     log(current?.durableSteps ? 'warn' : 'error', text, { queue });
+    return undefined;
   }
 }
 

@@ -375,3 +375,17 @@ test('a worker that has kept its run reads each entry once', async () => {
   expect(job.entries).toHaveLength(550);
   expect(job.readCount).toBeLessThanOrEqual(2 * 550);
 });
+
+test('a run that is too large to keep is replayed', async () => {
+  const code =
+    (length, starts) =>
+    () =>
+    async (_, { step }) => {
+      starts.push(length);
+      await step.run('large', () => 'x'.repeat(length));
+      await step.sleep('s', 1);
+    };
+  const starts = [];
+  for (const length of [1, 2 ** 26]) await play(new MemoryJob(), code(length, starts));
+  expect(starts).toEqual([1, 2 ** 26, 2 ** 26]);
+});

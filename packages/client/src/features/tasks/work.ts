@@ -8,25 +8,20 @@ import type { Message } from '../../consume/message.ts';
 import { Worker } from '../../consume/worker.ts';
 import { invalidArgument, messageOf, toQueenError } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
-import { Persistence } from '../../http/persistence.ts';
 import { listOf, wholeNumber } from '../../input/arguments.ts';
-import { sleep } from '../../platform/time.ts';
 import { PriorityWorker } from '../priorities/priority-worker.ts';
 import { checkOptions, definitionOf, TASK_GROUP } from './definition.ts';
 import type { Policy } from './definition.ts';
 import { Delivery } from './delivery.ts';
 import { WAKE_EVENT } from './history.ts';
 import type { Port, Runtime } from './port.ts';
-import { adoptMode, adoptQueue } from './queues.ts';
-import type { ModeOutcome } from './queues.ts';
+import { QueueKeeper } from './queue-keeper.ts';
 import { Runs } from './runs.ts';
 import { submitterOf } from './submit.ts';
 import { ThreadPool } from './thread-pool.ts';
 import type { TaskWorker, ThreadOptions, WorkOptions } from './types.ts';
 
 const CONCURRENCY = 10;
-
-const MODE_RETRY_MS = 30_000;
 
 /** Where the code of the tasks runs. */
 interface Executor {
@@ -98,6 +93,7 @@ class StartingWorker {
   readonly #load: () => readonly Policy[] | Promise<readonly Policy[]>;
   readonly #end = Promise.withResolvers<QueenError | undefined>();
   readonly #stopped = new AbortController();
+  readonly #keepers = new Map<string, QueueKeeper>();
   #inner: Worker | PriorityWorker | undefined;
 
   constructor(
@@ -127,6 +123,7 @@ class StartingWorker {
   readonly handler: Handler<Message & { queue?: string }> = (message, context) => {
     const queue = this.settings.queue ?? message.queue!;
     const { connection } = this.#consumers;
+    this.#keepers.get(queue)!.onDelivery();
     return this.#executor.deliver(new Delivery(connection, queue, message, context as Context));
   };
 
@@ -150,7 +147,9 @@ class StartingWorker {
     const { signal } = this.#stopped;
     if (signal.aborted) return;
     const policies = await this.#load();
-    await Promise.all(policies.map((policy) => this.#adopt(policy)));
+    for (const policy of policies)
+      this.#keepers.set(policy.queue, new QueueKeeper(this.#consumers.connection, policy, signal));
+    await Promise.all(Array.from(this.#keepers.values(), (keeper) => keeper.adopt()));
     if (signal.aborted) return;
     const queues = policies.map(({ queue }) => ({ queue, weight: 1 }));
     if (queues.length === 1) settings.queue = queues[0]!.queue;
@@ -160,37 +159,5 @@ class StartingWorker {
         : new PriorityWorker(this.#consumers, settings, handler, queues, listeners);
     void this.#inner.ended.then(this.#end.resolve);
     this.#inner.start();
-  }
-
-  async #settleMode(policy: Policy, first: ModeOutcome): Promise<void> {
-    const { connection } = this.#consumers;
-    const { signal } = this.#stopped;
-    for (let outcome = first; outcome !== 'settled';) {
-      await sleep(connection.settings.timers, MODE_RETRY_MS, signal);
-      if (signal.aborted) return;
-      outcome = await adoptMode(connection, policy, outcome).catch(() => outcome);
-    }
-  }
-
-  /** Outlasts an outage, as polls do. */
-  async #adopt(policy: Policy): Promise<void> {
-    const { connection } = this.#consumers;
-    const { signal } = this.#stopped;
-    const persistence = new Persistence(connection.http);
-    while (!signal.aborted) {
-      try {
-        await adoptQueue(connection, policy);
-        void this.#settleMode(policy, await adoptMode(connection, policy));
-        return;
-      } catch (error) {
-        const pauseMs = persistence.failed(toQueenError(error, 'internal'));
-        if (pauseMs === undefined || signal.aborted) throw error;
-        if (pauseMs === 0) continue;
-        const text = `the queue of a task was not configured, retrying: ${messageOf(error)}`;
-        const level = persistence.failureCount === 1 ? 'error' : 'warn';
-        connection.log(level, text, { queue: policy.queue });
-        await sleep(connection.settings.timers, pauseMs, signal);
-      }
-    }
   }
 }
