@@ -2325,7 +2325,7 @@ export type JobFields = {
   readonly parentStep?: number | undefined;
   /** It has failed only because such a job did not complete. */
   readonly failedWith?: 'dependency' | 'child' | undefined;
-  /** It has failed, and a dependent job or a parent has failed with it. */
+  /** It has failed, and a dependent job or a parent has failed with it or is still open. */
   readonly hasDependents?: boolean | undefined;
   /** Its worker acked it, and then sent no result in time. */
   readonly resultLost?: boolean | undefined;

@@ -136,7 +136,9 @@ export const JobDetail = z
     hasDependents: z
       .boolean()
       .optional()
-      .describe('It has failed, and a dependent job or a parent has failed with it.'),
+      .describe(
+        'It has failed, and a dependent job or a parent has failed with it or is still open.',
+      ),
     resultLost: z
       .boolean()
       .optional()

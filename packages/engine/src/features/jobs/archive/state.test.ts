@@ -76,7 +76,7 @@ test('a cancelled job that comes back from the archive shows its payload', () =>
   expect(completed(readJob(driver.replica.view(0), 'it', true)).message).toBeDefined();
 });
 
-test('only jobs that a retry would open count as dependents', () => {
+test('a job that no retry can open does not count as a dependent', () => {
   const { driver, submit } = start(1, 1);
   const hasDependents = () => completed(readJob(driver.replica.view(0), 'it')).hasDependents;
   submit([{ id: 'it' }, { id: 'after', partition: 'other', dependsOn: ['it'] }]);

@@ -152,14 +152,14 @@ export function firstDependentLink(jobs: Jobs, job: Job): Uint8Array | undefined
   );
 }
 
-/** Whether a job has failed with this one, or is about to. A retry with dependents opens such jobs again. */
+/** Whether a job that has waited for this one has failed with it, or is still open. */
 export function hasFailedDependents(jobs: Jobs, { tenant, serial }: Job): boolean {
   let left = DEPENDENTS_SEARCHED_MAX;
   for (const kind of LINK_KINDS)
     for (const key of firstKeys(jobs.side, sideKey(tenant, kind, serial), left)) {
       const other = jobs.get(lastNumber(key));
-      const willFail = other && isOpenState(other.state) && !hasFlag(other, JOB_FLAG.TOLERANT);
-      if (willFail || (other && hasFailedWithOther(other)) || --left === 0) return true;
+      const counts = other && (isOpenState(other.state) || hasFailedWithOther(other));
+      if (counts || --left === 0) return true;
     }
   return false;
 }

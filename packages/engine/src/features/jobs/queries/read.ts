@@ -62,7 +62,7 @@ export interface JobView {
   /** The children of its latest step: their `total`, and how many records are in each state. */
   readonly children: Readonly<Record<string, number>> | undefined;
   readonly failedWith: 'dependency' | 'child' | undefined;
-  /** Whether it has failed, and other jobs have failed with it. */
+  /** Whether it has failed, and a job that has waited for it is open or has failed with it. */
   readonly hasDependents: true | undefined;
   /** Whether it is open and its code has been told of a cancellation, and whether its deadline has cancelled it. */
   readonly cancelRequested: true | undefined;
