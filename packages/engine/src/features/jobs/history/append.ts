@@ -1,6 +1,6 @@
 // Appends entries to the history of a job (ADR 0113). Each function returns a change, which the caller must store at once.
 
-import { ByteWriter, cloneBytes, encodeUtf8 } from '@queen-ts/base';
+import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
 import { JOB_LIMITS } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
@@ -14,7 +14,7 @@ import { lacksKeyFor, sealEntry } from '../records/secrets.ts';
 import { storeJob, updateJob } from '../records/write.ts';
 import { endByUsOf } from '../submit/deadline.ts';
 import { withoutTail } from './chunks.ts';
-import { NO_HISTORY, writeEntry } from './history.ts';
+import { NO_HISTORY, copyOf, writeEntry } from './history.ts';
 import type { History } from './history.ts';
 
 /** A running job keeps this much of its newest entries in its record, so most short flows write no chunk. */
@@ -75,7 +75,7 @@ export function appended(
     wakeMs: 0,
     bytes: old.bytes + out.length - old.tail.length,
     chunks: old.chunks,
-    tail: isKept ? cloneBytes(out.written()) : out.written(),
+    tail: isKept ? copyOf(out.written()) : out.written(),
   };
   return isKept ? history : withoutTail(context, history, job.serial, context.roomBytes - bytes);
 }

@@ -1,6 +1,6 @@
 // What a job's record keeps of its history, and the bytes of that and of the entries (docs/internals/format/jobs.md).
 
-import { ByteReader, ByteWriter, cloneBytes } from '@queen-ts/base';
+import { ByteReader, ByteWriter, Slab } from '@queen-ts/base';
 
 /** The older entries lie in the log, in chunks. The newest may be in the record. */
 export interface History {
@@ -38,6 +38,8 @@ export interface Entry {
 
 const NO_BYTES = new Uint8Array(0);
 
+const SLAB = new Slab();
+
 /** About what the numbers of a history take in its record. */
 const HEAD_BYTES = 24;
 
@@ -51,6 +53,11 @@ export const NO_HISTORY: History = {
   chunks: NO_BYTES,
   tail: NO_BYTES,
 };
+
+/** A copy for a decoded record. Those are not kept, except in a small cache. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  return bytes.length === 0 ? NO_BYTES : SLAB.copyBytes(bytes, bytes.length);
+}
 
 export function writeHistory(out: ByteWriter, history: History): void {
   const { chunks, tail } = history;
@@ -67,7 +74,6 @@ export function writeHistory(out: ByteWriter, history: History): void {
 
 /** It reads to the end, and keeps nothing of the reader's bytes. */
 export function readHistory(reader: ByteReader): History {
-  const copy = (size: number): Uint8Array => (size === 0 ? NO_BYTES : cloneBytes(reader.raw(size)));
   return {
     length: reader.varint(),
     steps: reader.varint(),
@@ -75,8 +81,8 @@ export function readHistory(reader: ByteReader): History {
     openChildren: reader.varint(),
     wakeMs: reader.varint(),
     bytes: reader.varint(),
-    chunks: copy(reader.varint()),
-    tail: copy(reader.remaining),
+    chunks: copyOf(reader.raw(reader.varint())),
+    tail: copyOf(reader.raw(reader.remaining)),
   };
 }
 

@@ -23,7 +23,7 @@ const HEAD = { STATE: 0xf, PLAIN: 16, HAS_GROUP: 32, CHANGED: 64 } as const;
 const [RUNNING, COMPLETED] = [JOB_STATES.indexOf('running'), JOB_STATES.indexOf('completed')];
 
 /** How many decoded records are kept. A power of two. */
-const DECODED_MAX = 256;
+const DECODED_MAX = 1024;
 
 /** The bytes of a record, with the deadline of its row. */
 export interface StoredJob {
