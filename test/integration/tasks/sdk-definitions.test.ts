@@ -108,7 +108,7 @@ test('a worker gives its options to a queue that was deleted and created again',
   expect(await queueOf(queen, 't')).toMatchObject({ retryLimit: 5 });
 });
 
-test('callers that may not configure a queue still submit and work', async () => {
+test('a write-only caller submits, and a read-write worker makes the jobs independent', async () => {
   const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
   const { connect, errors } = await start({ env: { JWT_ENABLED: true, JWT_SECRET } });
   const as = (role) => connect({ bearerToken: signedToken(JWT_SECRET, { sub: 'me', role }) });
@@ -117,7 +117,8 @@ test('callers that may not configure a queue still submit and work', async () =>
   const client = as('read-write');
   void client.work(flow);
   expect(await client.job(id).result()).toBe(1);
-  expect(errors).toEqual([expect.stringContaining('gets the mode "pop" when an admin sets it')]);
+  const { mode } = await client.queue('t').group('tasks').getMode();
+  expect([mode, errors]).toEqual(['pop', []]);
 });
 
 test('the schemas also check what another client has sent, and the result', async () => {

@@ -4,8 +4,8 @@ import type { Host } from '../mixed/scene.ts';
 import { resultOf } from './program.ts';
 import type { Entry } from './program.ts';
 
-export const HISTORIES = 'a history only grows, and has each acknowledged entry once';
-export const HOLDERS = 'only the holder of a job stores a step';
+const HISTORIES = 'a history only grows, and has each acknowledged entry once';
+const HOLDERS = 'only the holder of a job stores a step';
 export const WAITS = 'a waiting job is delivered only with news, and keeps its place';
 export const ENDS = 'a flow ends as its history says';
 

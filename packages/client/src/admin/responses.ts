@@ -119,6 +119,7 @@ export interface Routes {
     query: 'inFlight' | 'expectedVersion' | 'dryRun';
     response: ModeState;
   };
+  'PUT /api/v1/task-queues/:queue': { body: TaskOrderBody; response: ModeState };
   'GET /api/v1/consumer-groups/:group/queues/:queue/inflight': {
     query: 'partition' | 'state' | 'limit' | 'after' | 'offset';
     response: InFlightAnswer;
@@ -4090,6 +4091,14 @@ type ModeBody = {
   /** Reject the change unless this is the current version. */
   readonly expectedVersion?: number | null | undefined;
   readonly dryRun?: boolean | null | undefined;
+};
+
+type TaskOrderBody = {
+  /** Reject the change unless this is the current version. */
+  readonly expectedVersion?: number | null | undefined;
+  readonly ordered: boolean;
+  /** Waits up to 30 seconds for the jobs that are running, in place of a 409. */
+  readonly drain?: boolean | null | undefined;
 };
 
 type ReclaimBody = {

@@ -17,12 +17,6 @@ const MODE = '/api/v1/consumer-groups/:group/queues/:queue/mode';
 /** Workers renew their leases, so this is how long the jobs of a dead worker wait. */
 const LEASE_SECONDS = 30;
 
-/** The broker's highest value. All jobs of a task may be in one partition. */
-const IN_FLIGHT_MAX = 20_000;
-
-/** How long a change of the mode may hold back deliveries, while it waits for the jobs that are running. */
-const DRAIN_MS = 30_000;
-
 /** For each client: true for the queues that it has seen to, and the requests that are under way. */
 const PREPARED = new WeakMap<HttpClient, Map<string, true | Promise<void>>>();
 
@@ -100,10 +94,9 @@ export async function adoptMode(
   if (found?.mode === mode && found.state === 'active') return 'settled';
   if (found?.state === 'draining' && previous !== undefined) return previous;
   // In pop mode, a drain would also wait for the jobs that are suspended.
-  const drains = previous === undefined && !(isOrdered && found?.inFlight.waiting);
+  const drain = previous === undefined && !(isOrdered && found?.inFlight.waiting);
   try {
-    const change = drains ? ({ inFlight: 'drain', drainTimeoutMs: DRAIN_MS } as const) : {};
-    return (await setMode(http, policy, change)).mode === mode ? 'settled' : 'draining';
+    return (await setMode(http, policy, { drain })).mode === mode ? 'settled' : 'draining';
   } catch (error) {
     const { retryable, status } = error as QueenError;
     if (retryable) throw error;
@@ -111,7 +104,7 @@ export async function adoptMode(
     const cause =
       status === 409
         ? 'none of them is running or suspended'
-        : `an admin sets it (${messageOf(error)})`;
+        : `a worker with the role read-write starts (${messageOf(error)})`;
     const text = `the jobs of "${queue}" ${effect}: their group "${TASK_GROUP}" gets the mode "${mode}" when ${cause}`;
     log(found === undefined || previous === 'refused' ? 'warn' : 'error', text, { queue });
     return status === 409 ? 'refused' : 'settled';
@@ -135,11 +128,11 @@ function secondsOf(ms: number | undefined): number | null {
 
 function setMode(
   http: HttpClient,
-  { queue, isOrdered }: Policy,
-  change: Omit<BodyOf<`PUT ${typeof MODE}`>, 'mode'>,
+  { queue, isOrdered: ordered }: Policy,
+  change: Omit<BodyOf<'PUT /api/v1/task-queues/:queue'>, 'ordered'>,
 ): Promise<ModeState> {
-  const options = { maxInFlight: IN_FLIGHT_MAX, lateAck: 'accept' } as const;
-  const body = isOrdered ? { mode: 'ordered' as const } : { mode: 'pop' as const, options };
-  const params = { queue, group: TASK_GROUP };
-  return http.call(`PUT ${MODE}`, { params, body: { ...body, ...change } });
+  return http.call('PUT /api/v1/task-queues/:queue', {
+    params: { queue },
+    body: { ordered, ...change },
+  });
 }

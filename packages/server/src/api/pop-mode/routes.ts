@@ -24,6 +24,15 @@ import * as schemas from './schemas.ts';
 const RECEIPT = 'r1.1.BAIBABEBAA.mUw8rC0nZ3v9k1qT6y5xbA';
 const NEWER_RECEIPT = 'r1.1.BAIBABEBAQ.Qd2pX7sLhE4cW0aYf8uJ9g';
 
+/** The group of every task's workers. */
+const TASK_GROUP = 'tasks';
+
+/** All jobs of a task may be in one partition, so it gets the highest cap. */
+const INDEPENDENT_TASKS = { maxInFlight: 20_000, lateAck: 'accept' } as const;
+
+/** How long a worker that starts may hold back deliveries, while it waits for the jobs that are running. */
+const TASK_DRAIN_MS = 30_000;
+
 const NOTHING = { leased: 0, waiting: 0, holes: 0, partitions: 0, latestDeadline: null };
 
 const MODE = {
@@ -119,6 +128,30 @@ export const POP_MODE_API = feature({ section: 'Consumer groups', scope: 'tenant
         expectedVersion: expectedVersion ?? undefined,
         isDryRun: dryRun === true,
       });
+    },
+  }),
+  route({
+    on: 'PUT /api/v1/task-queues/:queue',
+    id: 'setTaskOrder',
+    role: 'read-write',
+    summary: 'Says whether the jobs of a task run in order, by the mode of the group `tasks`.',
+    description: 'A worker may do that, because it ends no lease and changes no other group.',
+    body: takes(schemas.TaskOrderBody, { independent: { ordered: false, drain: true } }),
+    responses: CHANGE_RESPONSES,
+    handle(call) {
+      const { ordered, drain, expectedVersion } = call.body;
+      return changeMode(
+        { ...call, params: { ...call.params, group: TASK_GROUP } },
+        {
+          mode: ordered ? CONSUMPTION.ORDERED : CONSUMPTION.POP,
+          options: ordered ? {} : INDEPENDENT_TASKS,
+          replacesOptions: false,
+          inFlight: drain === true ? 'drain' : 'refuse',
+          drainTimeoutMs: TASK_DRAIN_MS,
+          expectedVersion: expectedVersion ?? undefined,
+          isDryRun: false,
+        },
+      );
     },
   }),
   route({

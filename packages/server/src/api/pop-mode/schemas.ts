@@ -87,6 +87,14 @@ export const ModeBody = z.object({
   dryRun: z.boolean().nullish(),
 });
 
+export const TaskOrderBody = ModeBody.pick({ expectedVersion: true }).extend({
+  ordered: z.boolean(),
+  drain: z
+    .boolean()
+    .nullish()
+    .describe('Waits up to 30 seconds for the jobs that are running, in place of a 409.'),
+});
+
 const InFlight = z.object({
   leased: Count,
   waiting: Count,

@@ -44,6 +44,7 @@ const CONSUMING = [
   'fireTimer',
   'changeJob',
   'retryJob',
+  'setMode.tasks',
   'jobHistories',
   'jobEvent',
   'kv',
@@ -69,6 +70,7 @@ for (const role of ['admin', ...Object.keys(ALLOWED)]) tokens[role] = await bear
 
 function operationsOf(command): string[] {
   if (command.kind === 'timers') return command.operations.map(({ op }) => `timers.${op}`);
+  if (command.kind === 'setMode' && command.group === 'tasks') return ['setMode.tasks'];
   return [command.kind, ...(command.riders ?? []).flatMap(operationsOf)];
 }
 
