@@ -160,3 +160,43 @@ export function fillArchive(driver: EngineDriver): void {
   settle();
   plan(driver, jobsCommand([{ ...at, dependsOn: ['long'] }], driver.mintId()));
 }
+
+/** Leaves durable jobs that run, sleep, wait for a child and compensate, and one in the archive. The driver's pages must be small. */
+export function fillHistories(driver: EngineDriver): void {
+  driver.configure('flows', { durableSteps: true, jobDeadlineSeconds: 3600, jobKeepSeconds: 600 });
+  const ids = ['done', 'running', 'sleeping', 'calling', 'cancelling'];
+  const items = ids.map((id) => ({ id, queue: 'flows', partition: id }));
+  plan(driver, jobsCommand(items, driver.mintId(items.length)));
+  for (const id of ids) {
+    const [message] = driver.pop({ queue: 'flows', partition: id, group: 'g' }).messages;
+    const { lease: leaseId, partitionNumber: partition } = message!;
+    const entryOf = (kind, json, delayMs?) => ({ kind, json: Buffer.from(json), delayMs });
+    const write = { id, leaseId, from: 0, dueMs: undefined, suspends: false };
+    const run = entryOf(
+      'step',
+      `{"kind":"run","name":"a","result":"${id.repeat(id === 'done' ? 200 : 1)}"}`,
+    );
+    plan(driver, { kind: 'jobHistories', writes: [{ ...write, entries: [run] }] });
+    const next = { ...write, from: 1, suspends: true };
+    if (id === 'done')
+      plan(driver, {
+        ...ackCommand([{ ...message!, partition }], { group: 'g', hashKey: driver.hashKey }),
+        reports: [{ result: '1' }],
+      });
+    else if (id === 'calling')
+      plan(driver, {
+        ...jobsCommand([{ id: 'called', queue: 'children' }], driver.mintId()),
+        calls: { ...next, entries: [entryOf('call', '{"kind":"call","name":"b"}')] },
+      });
+    else if (id !== 'running') {
+      const sleep = entryOf('step', '{"kind":"sleep","name":"b","delayMs":60000}', 60_000);
+      plan(driver, { kind: 'jobHistories', writes: [{ ...next, entries: [sleep] }] });
+    }
+  }
+  const json = Buffer.from('{"kind":"event","event":"e"}');
+  plan(driver, { kind: 'jobEvent', id: 'running', json, eventId: 'once' });
+  plan(driver, { kind: 'changeJob', id: 'cancelling', action: 'cancel' });
+  driver.wait(3);
+  while (driver.engine.nextDeadlineUs() <= driver.nowUs)
+    driver.cycle(() => driver.engine.planDue());
+}
