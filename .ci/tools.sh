@@ -73,3 +73,11 @@ if ! type chromium-headless-shell >/dev/null 2>&1; then
   apt-get update -qq
   apt-get install -y -qq --no-install-recommends chromium-headless-shell fonts-dejavu-core
 fi
+
+# The Python package, with the versions that its pyproject.toml pins.
+export QUEEN_TEST_REQUIRE_PYTHON=1
+python=$(mktemp -d)
+python3 -m venv --without-pip "$python"
+python3 -m pip --python "$python/bin/python" install -q --no-compile \
+  --group packages/client-python/pyproject.toml:dev -e packages/client-python
+export PATH="$python/bin:$PATH"

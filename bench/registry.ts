@@ -34,6 +34,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   pools: () => import('./benchmarks/pools.ts'),
   profile: () => import('./benchmarks/profile.ts'),
   push: () => import('./benchmarks/push.ts'),
+  python: () => import('./benchmarks/python.ts'),
   queues: () => import('./benchmarks/queues.ts'),
   restart: () => import('./benchmarks/restart.ts'),
   retention: () => import('./benchmarks/retention.ts'),

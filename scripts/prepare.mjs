@@ -132,6 +132,7 @@ function fingerprint() {
   }
   files.push('tsconfig.json', 'tsconfig.build.json', 'node_modules/.package-lock.json');
   for (const name of readdirSync(join(ROOT, 'packages'))) {
+    if (name === 'client-python') continue;
     const folder = join('packages', name);
     files.push(join(folder, 'package.json'), join(folder, 'tsconfig.build.json'));
     for (const part of ['src', 'dist']) files.push(...filesBelow(join(folder, part)));

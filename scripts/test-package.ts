@@ -16,7 +16,7 @@ const MODELS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const [name = '', ...args] = process.argv.slice(2);
-const names = readdirSync(join(ROOT, 'packages'));
+const names = readdirSync(join(ROOT, 'packages')).filter((it) => it !== 'client-python');
 if (names.includes(name)) {
   const paths = [`packages/${name}/`, ...(MODELS[name] ?? [])];
   const env = { ...process.env, QUEEN_TEST_SUITE: 'short' };

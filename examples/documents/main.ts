@@ -15,7 +15,7 @@ await queen.queue('documents').config({ preset: 'jobs' }).create();
 await queen.queue('pages').config({ preset: 'jobs', leaseTime: 5 }).create();
 await queen.admin.setPool('provider', {
   key: '{key}/*',
-  groups: [{ queue: 'pages', group: 'workers' }],
+  groups: [{ queue: 'pages', group: 'tasks' }],
   perKey: { concurrency: 3 },
 });
 const pageKey = hasAuthentication ? await keyForPages() : undefined;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { startBroker } from '@queen-ts/server/embed';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { usePostgres, USES_POSTGRES } from '../support/postgres.ts';
+import { usesPython } from '../support/python.ts';
 import {
   examplesOf,
   KAFKA_ADDRESS,
@@ -62,6 +63,7 @@ async function expectShownOutput(markdown, interrupt = false) {
 it.for(PAGES)('%s: the examples print what the page shows', (page, { skip }) => {
   const markdown = readFileSync(join(ROOT, page), 'utf8');
   skip(needsDatabase(markdown) && !USES_POSTGRES);
+  skip(markdown.includes('from queen_ts') && !usesPython());
   return expectShownOutput(markdown, page === 'README.md');
 });
 

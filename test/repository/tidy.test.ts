@@ -7,8 +7,17 @@ import { ERRORS } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
-const SKIPPED_FOLDERS = new Set(['.git', '.turbo', 'data', 'dist', 'node_modules']);
-const TEXT_FILE = /(\.(tsx?|mjs|js|json|md|ya?ml|sh|txt|toml|html|css)|\.ci\/run|Dockerfile[^/]*)$/;
+const SKIPPED_FOLDERS = new Set([
+  '.git',
+  '.turbo',
+  'data',
+  'dist',
+  'node_modules',
+  '.mypy_cache',
+  '.venv',
+]);
+const TEXT_FILE =
+  /(\.(tsx?|mjs|js|py|json|md|ya?ml|sh|txt|toml|html|css)|\.ci\/run|Dockerfile[^/]*)$/;
 const HEAD_LINES_MAX = 5;
 
 /** What each package may name in its package.json; the transitive closure is turbo's business. */
@@ -49,7 +58,7 @@ interface Manifest {
 
 const files = textFilesBelow(ROOT).map((path) => relative(ROOT, path));
 const code = files.filter((file) => /^(packages\/[^/]+\/src|test|bench|scripts)\//.test(file));
-const packages = readdirSync(join(ROOT, 'packages'));
+const packages = readdirSync(join(ROOT, 'packages')).filter((name) => name !== 'client-python');
 
 describe('every source file', () => {
   it('starts with a comment of one to five lines that says what it owns', () => {

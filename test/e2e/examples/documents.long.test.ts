@@ -11,6 +11,7 @@ import { JWT_ENV, sign } from '@queen-ts/server/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { usePostgres, USES_POSTGRES } from '../../support/postgres.ts';
+import { usesPython } from '../../support/python.ts';
 import { MemberCluster } from '../cluster/harness/member-cluster.ts';
 import { button, expectText, launchBrowser } from '../console/browser.ts';
 
@@ -27,7 +28,7 @@ const postgres = usePostgres();
 const lines = (count: number, word = 'page') =>
   Array.from({ length: count }, (_, i) => `${word} ${i + 1}`).join('\n');
 
-test.runIf(USES_POSTGRES)(
+test.runIf(USES_POSTGRES && usesPython())(
   'the service outlives 429s, a killed worker and a killed leader',
   async () => {
     await using stack = new AsyncDisposableStack();
@@ -119,7 +120,7 @@ test.runIf(USES_POSTGRES)(
   },
 );
 
-test.runIf(USES_POSTGRES)(
+test.runIf(USES_POSTGRES && usesPython())(
   "the tutorial's last step converts a document on three nodes",
   async () => {
     const markdown = readFileSync(join(ROOT, 'docs/tutorial.md'), 'utf8');
