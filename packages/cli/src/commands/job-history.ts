@@ -84,9 +84,9 @@ function barText({ from, to }: TimelineBar): string {
 function outcomeOf({ kind, state, result, error, dueAt, event: name, job }: HistoryItem): string {
   const isWaiting = state === 'waiting';
   return [
-    job && `job ${job}`,
     error && `${error.name}: ${error.message}`,
     result !== undefined && stringifyJson(result),
+    job && `job ${job}`,
     isWaiting && name && `for the event ${name}`,
     isWaiting && dueAt && `${kind === 'run' ? 'next attempt at' : 'until'} ${shortTime(dueAt)}`,
   ]
