@@ -3,6 +3,7 @@
 import type { Dice } from '../world/dice.ts';
 
 /** An entry as a client reads it. */
+// oxlint-disable-next-line typescript/no-explicit-any -- JSON of the wire, which the checks judge
 export type Entry = Readonly<Record<string, any>>;
 
 export type Operation =

@@ -86,7 +86,10 @@ export class FlowWorkload implements Workload {
   *next(): Script {
     const { dice } = this.#scene;
     if (this.#phase === 'new') return yield* this.#begin();
-    if (this.#phase === 'beginning') return void (yield* this.#states([]));
+    if (this.#phase === 'beginning') {
+      yield* this.#states([]);
+      return;
+    }
     const recent = [...this.#flows.values()].slice(-12);
     if (recent.length === 0) return yield* this.#submit();
     const flow = dice.pick(recent);
@@ -206,7 +209,8 @@ export class FlowWorkload implements Workload {
       // An erasure that was interrupted has ended the job, and left its message.
       if (![...this.#erasures].some((it) => it(flow)))
         this.#host.violate(ENDS, `job ${flow.id} is delivered as a plain message`);
-      return void (yield* this.#ack(delivery, 'completed'));
+      yield* this.#ack(delivery, 'completed');
+      return;
     }
     const former = this.#abandoned.get(flow);
     if (former !== undefined && former.gotAt < sentAt) {
