@@ -1,16 +1,19 @@
 // The README's first program. It needs a broker on port 6632: `npm start` or `npm run cluster`.
 
-import { Queen } from 'queen-ts';
+import { Queen, task } from 'queen-ts';
+
+const welcome = task('welcome', {
+  partition: (customer: string) => customer, // each customer's jobs run in order
+  async run(customer, { step }) {
+    // The result of each step is stored, so after a crash or a deploy the job goes on from there.
+    const account = await step.run('open account', () => ({ url: `/accounts/${customer}` }));
+    await step.sleep('pause', '1s'); // or '3d': a waiting job holds no worker
+    return step.run('mail', () => `Welcome to ${account.url}`);
+  },
+});
 
 const queen = new Queen('http://localhost:6632');
-const reports = () => queen.queue('reports');
-await reports().config({ preset: 'jobs' }).create(); // retries a failing job for a day
+const worker = queen.work(welcome, { concurrency: 8 });
 
-// The jobs of one partition run in order, and partitions run in parallel.
-const job = await reports().submit({ pages: 4 }, { partition: 'customer-42' });
-
-const render = reports().group('render').concurrency(8).each();
-const worker = render.consume(async ({ partition }) => ({ url: `/${partition}/report.pdf` }));
-
-console.log(await job.result()); // → { url: '/customer-42/report.pdf' }
+console.log(await queen.run(welcome, 'ada')); // → Welcome to /accounts/ada
 await worker; // runs until Ctrl-C

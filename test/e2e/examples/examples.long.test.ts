@@ -20,13 +20,15 @@ const OUTPUTS = {
     'while crm is down: billing [1, 2, 3], crm [], shop [1, 2, 3]',
     'after crm is back: billing [1, 2, 3], crm [1, 2, 3], shop [1, 2, 3]',
   ],
-  'order-service/main': [
-    'PUT /orders/o-1?customer=ada&sku=coffee: 422 {"error":"we do not sell \\"coffee\\""}',
-    'PUT /orders/o-1?customer=ada&sku=tea&count=2: 202 {"cents":900}',
-    'mail to ada: Receipt for o-1: 900 cents',
-    'DELETE /orders/o-1: 200 {"cancelled":true}',
-    'refunded 900 cents',
-    'GET /orders/o-1: 200 {"status":"cancelled"}',
+  'order/main': [
+    'approved: charged 25000 cents',
+    'approved: parcel-approved',
+    'refused: charged 25000 cents',
+    'refused: refunded',
+    'refused: job_failed',
+    'cancelled: charged 25000 cents',
+    'cancelled: refunded',
+    'cancelled: job_cancelled',
   ],
   'live-order/main': [
     ...['placed', 'paid', 'packed', 'shipped', 'delivered'].map((it) => `order-7: ${it}`),
@@ -40,7 +42,7 @@ const OUTPUTS = {
 };
 
 /** Examples that are unit tests, with the number of their tests. */
-const TEST_COUNTS = { 'manual-clock': 2, 'order-service/service-test': 8 };
+const TEST_COUNTS = { 'manual-clock': 2, 'order/order-test': 5 };
 
 /** What `npm run example` starts, without the build that precedes it. Rejects unless it exits with 0. */
 function run(name: string) {
@@ -61,17 +63,17 @@ it.each(Object.entries(TEST_COUNTS))('%s passes its %i tests', async (name, coun
 });
 
 it("hello is the README's program, which the test of the guides runs", () => {
-  const [, program] = /```js\n([^]*?)```/.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))!;
+  const [, program] = /```ts\n([^]*?)```/.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))!;
   const example = readFileSync(join(ROOT, 'examples/hello.ts'), 'utf8');
   expect(example.slice(example.indexOf('import '))).toBe(program);
 });
 
 it('has a test and a command in the README for every example', () => {
-  // The chat and the document service have test files of their own.
+  // The agent and the document service have test files of their own.
   const names = [
     'hello',
-    'chat/main',
-    'chat/worker',
+    'agent/main',
+    'agent/worker',
     'documents/main',
     'documents/worker',
     ...Object.keys({ ...OUTPUTS, ...TEST_COUNTS }),

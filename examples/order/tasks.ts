@@ -1,0 +1,50 @@
+// An order is charged, approved if it is large, and shipped. One that is refused, fails or is cancelled is refunded.
+
+import { event, NonRetryableError, task } from 'queen-ts';
+import type { StepContext } from 'queen-ts';
+
+const APPROVAL_CENTS_MIN = 10_000;
+
+export interface Order {
+  readonly id: string;
+  readonly customer: string;
+  readonly cents: number;
+}
+
+/** The outside services. Each takes the step's `idempotencyKey`, because a step that was running at a crash repeats. */
+export interface Shop {
+  charge(order: Order, step: StepContext): Promise<void>;
+  /** Gives a tracking code. */
+  ship(order: Order, step: StepContext): Promise<string>;
+  /** Pays back whatever was charged for the order, and stops its shipment. */
+  refund(order: Order, step: StepContext): Promise<void>;
+}
+
+export const approval = event<{ isApproved: boolean }>('approval');
+export const fulfil = task<Order, string>('fulfil', {
+  partition: (order) => order.customer,
+  deadline: '7d',
+  timeout: '30s',
+});
+const ship = task<Order, string>('ship', { retries: 5, timeout: '30s' });
+
+/** The tasks for `queen.work()`. */
+export const orderTasks = (shop: Shop) => [
+  ship.implement((order, context) => shop.ship(order, context)),
+
+  fulfil.implement(async (order, { step }) => {
+    try {
+      // Inside the `try`: a charge that was cut off may have gone through.
+      await step.run('charge', (context) => shop.charge(order, context));
+      if (order.cents >= APPROVAL_CENTS_MIN) {
+        const answer = await step.waitForEvent('approval', approval, { timeout: '3d' });
+        if (!answer?.isApproved) throw new NonRetryableError('the order was not approved');
+      }
+      return await step.call('ship', ship, order);
+    } catch (error) {
+      const refund = () => step.run('refund', (context) => shop.refund(order, context));
+      await refund().catch(refund); // a cancellation rejects one step, which may be this one
+      throw error;
+    }
+  }),
+];
