@@ -6,16 +6,15 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { Outbox } from 'queen-ts/outbox';
 import { provide } from './provider.ts';
-import { database, hasAuthentication, queen, urls } from './shared.ts';
+import { convert, database, hasAuthentication, page, queen, urls } from './shared.ts';
 
 const BODY_BYTES_MAX = 1024 * 1024;
 const PAGES_MAX = 1000;
 
-await queen.queue('documents').config({ preset: 'jobs' }).create();
-await queen.queue('pages').config({ preset: 'jobs', leaseTime: 5 }).create();
+await queen.queue(page.name).config({ preset: 'jobs', leaseTime: 5 }).create(); // notices a crash soon
 await queen.admin.setPool('provider', {
   key: '{key}/*',
-  groups: [{ queue: 'pages', group: 'tasks' }],
+  groups: [page],
   perKey: { concurrency: 3 },
 });
 const pageKey = hasAuthentication ? await keyForPages() : undefined;
@@ -28,7 +27,7 @@ await outbox.relay({ queen, database: database.options });
 
 /** A token of this key may read the jobs of one document, and nothing else. */
 async function keyForPages(): Promise<string> {
-  const grants = [{ queue: 'documents', partition: '{sub}', ops: ['read'] as const }];
+  const grants = [{ queue: convert.name, partition: '{sub}', ops: ['read'] as const }];
   const known = (await queen.keys.list()).find(({ name }) => name === 'documents');
   return (known ?? (await queen.keys.create({ name: 'documents', grants }))).id;
 }
@@ -40,8 +39,8 @@ async function addVersion(document: string, pages: string[], isUrgent: boolean):
     await db.query('BEGIN');
     await db.query('SELECT pg_advisory_xact_lock(hashtext($1))', [document]); // orders its versions
     const id = crypto.randomUUID();
-    const options = { partition: document, priority: isUrgent ? 9 : 0 };
-    const job = await outbox.submit(db, 'documents', { id, pages }, options);
+    const options = { priority: isUrgent ? 9 : 0 };
+    const job = await outbox.submit(db, convert, { id, document, pages }, options);
     const sql = 'INSERT INTO versions (id, document, job) VALUES ($1, $2, $3)';
     await db.query(sql, [id, document, job.id]);
     await db.query('COMMIT');

@@ -1,21 +1,20 @@
-// The pipeline: it splits a document into pages for worker.py, and merges their results.
+// Converts a document: it calls worker.py for each page, and stores the merged result.
 
-import { database, queen } from './shared.ts';
-import type { Version } from './shared.ts';
+import { convert, database, page, queen } from './shared.ts';
 
-const documents = queen.queue<Version>('documents').concurrency(8).each();
-
-await documents.consume(async ({ data, partition }, { step, results, waitFor }) => {
-  if (step === 0)
-    return waitFor(
-      data.pages.map((page, n) => ({
-        queue: 'pages',
-        partition: `${partition}/${n}`,
-        payload: page,
-      })),
+await queen.work(
+  convert.implement(async ({ id, pages }, { step, progress }) => {
+    let done = 0;
+    const texts = await Promise.all(
+      pages.map(async (text) => {
+        const converted = await step.call('page', page, text);
+        void progress({ done: (done += 1), total: pages.length });
+        return converted;
+      }),
     );
-  const result = results.join('\n');
-  // A step may run twice, and then writes the same again.
-  await database.query('UPDATE versions SET result = $2 WHERE id = $1', [data.id, result]);
-  return { pages: results.length };
-});
+    await step.run('store', async () => {
+      await database.query('UPDATE versions SET result = $2 WHERE id = $1', [id, texts.join('\n')]);
+    });
+    return { pages: texts.length };
+  }),
+);

@@ -10,7 +10,8 @@ import type { Shop } from './tasks.ts';
 
 await using folder = await mkdtempDisposable(join(tmpdir(), 'queen-order-'));
 await using broker = await startBroker({ dir: folder.path });
-await using queen = new Queen({ url: broker.url, logger: null });
+const logger = { info() {}, warn() {}, error: (text: string) => console.log(text) };
+await using queen = new Queen({ url: broker.url, logger });
 
 let charged = Promise.withResolvers<void>();
 const shop: Shop = {
@@ -21,7 +22,7 @@ const shop: Shop = {
   ship: async ({ id }) => `parcel-${id}`,
   refund: async ({ id }) => console.log(`${id}: refunded`),
 };
-queen.work(orderTasks(shop));
+void queen.work(orderTasks(shop));
 
 for (const id of ['approved', 'refused', 'cancelled']) {
   charged = Promise.withResolvers();

@@ -17,7 +17,7 @@ async function place(t: TestContext, cents: number, down = new Set<string>()) {
     calls.push(name);
     if (down.has(name)) throw new Error(`${name} has timed out`);
   };
-  client.work(
+  void client.work(
     orderTasks({
       charge: () => call('charge'),
       ship: () => call('ship').then(() => 'parcel'),

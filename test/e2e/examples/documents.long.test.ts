@@ -79,7 +79,7 @@ test.runIf(USES_POSTGRES && usesPython())(
     const large = await put('acme/large', `slow\n${lines(40)}`);
     const [urgent, other] = [await put('acme/memo?urgent', 'a\nb'), await put('zeta/plan', 'c')];
     expect([await urgent.result(), await other.result()]).toEqual([{ pages: 2 }, { pages: 1 }]);
-    expect((await large.status()).children!.waiting).toBeGreaterThan(0);
+    expect((await queen.listJobs({ parent: large.id, state: 'waiting' })).rows).not.toEqual([]);
     await eventually('a 429', async () =>
       (await queen.admin.listPoolKeys('provider')).keys.some((it) => it.pause?.reason === '429'),
     );
@@ -103,12 +103,12 @@ test.runIf(USES_POSTGRES && usesPython())(
 
     await page.getByLabel('Pages').fill(lines(30));
     await button(page, 'Convert').click();
-    await expectText(page.locator('output'), /^waiting, [1-9]\d? of 30 pages$/);
+    await expectText(page.locator('output'), /^(waiting|running), [1-9]\d? of 30 pages$/);
     python.kill('SIGKILL');
     const second = run('worker.py');
     await eventually('the second worker', async () => {
       const [newest] = (await queen.listJobs({ partition: 'acme/report' })).rows;
-      return newest!.children!.completed >= 12;
+      return (newest!.progress as { done: number }).done >= 12;
     });
     await cluster.kill((await cluster.leader())!);
     await eventually('the end', async () => (await page.locator('pre').innerText()) !== '');

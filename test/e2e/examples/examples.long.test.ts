@@ -25,6 +25,7 @@ const OUTPUTS = {
     'approved: parcel-approved',
     'refused: charged 25000 cents',
     'refused: refunded',
+    'queen: a handler failed: the order was not approved',
     'refused: job_failed',
     'cancelled: charged 25000 cents',
     'cancelled: refunded',
