@@ -1,7 +1,9 @@
 // Tasks with lost responses, an outage, a lost lease, and the limits of a history.
 
 import { task } from '@queen-ts/client';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
+import { callsOf } from '../jobs/over-http.ts';
 import { intercepted } from '../sdk/on-test-broker.ts';
 import { endOf, start, stateOf, stepsOf } from './sdk-scene.ts';
 
@@ -98,4 +100,65 @@ test('jobs whose calls exceed one request together get all their children', asyn
   void queen.work(flow);
   await clock.advance();
   expect(await queen.countJobs({ queue: 'child' })).toMatchObject({ waiting: 1002 });
+});
+
+const setQuota = ({ fetch }, quota) =>
+  callsOf(fetch).post('/resources/quota', { tenant: DEFAULT_TENANT, ...quota });
+
+test('a step whose result finds no room does not run again', async () => {
+  const { queen, clock, broker } = await start();
+  let calls = 0;
+  const flow = task('flow', {
+    async run(_input, { step }) {
+      return step.run('charge', async () => (await setQuota(broker, { maxBytes: 1 })) && ++calls);
+    },
+  });
+  void queen.work(flow);
+  const job = await queen.submit(flow);
+  await clock.advance(60_000);
+  expect(calls).toBe(1);
+  await setQuota(broker, {});
+  await clock.advance(10_000);
+  expect(await job.status()).toMatchObject({ state: 'completed', result: 1 });
+});
+
+test("a call over the tenant's rate waits, and costs no retry", async () => {
+  const { queen, clock, broker } = await start();
+  const flow = task('flow', {
+    retries: 0,
+    async run(_input, { step }) {
+      await setQuota(broker, { maxMessagesPerSecond: 1 });
+      await Promise.all([1, 2, 3].map((n) => step.call('first', child, n)));
+      return step.call('last', child, 4);
+    },
+  });
+  void queen.work([flow, child]);
+  const job = await queen.submit(flow);
+  await clock.advance(10_000);
+  expect(await endOf(job)).toBe(4);
+});
+
+test('jobs whose histories exceed one response together are not given back', async () => {
+  const parts = await start();
+  const { queen, clock } = parts;
+  const order = [];
+  const flow = task('flow', {
+    async run(_input, { step }) {
+      for (let i = 0; i < 3; i += 1) await step.run('large', () => 'x'.repeat(4_200_000));
+      await step.sleep('nap', '1m');
+      order.push('end');
+    },
+  });
+  const first = queen.work(flow);
+  const jobs = await Promise.all([1, 2].map(() => queen.submit(flow)));
+  await clock.advance();
+  await first.close();
+  const client = intercepted(parts, (path, forward) => {
+    if (path.includes('/ack')) order.push('ack');
+    return forward();
+  });
+  void client.work(flow);
+  await clock.advance(61_000);
+  expect(await Promise.all(jobs.map(stateOf))).toEqual(['completed', 'completed']);
+  expect(order[0]).toBe('end');
 });

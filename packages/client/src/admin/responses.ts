@@ -3039,7 +3039,12 @@ type JobWrites = {
         clockMs: number;
         status: 'stored' | 'suspended' | 'behind' | 'read';
       }
-    | { error: string; code: string }
+    | {
+        error: string;
+        code: string;
+        /** Whether the same item may succeed later. */
+        retryable: boolean;
+      }
   )[];
 };
 

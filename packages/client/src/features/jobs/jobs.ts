@@ -24,6 +24,7 @@ export interface Submitted {
 interface Refusal {
   readonly error: string;
   readonly code: string;
+  readonly retryable?: boolean;
 }
 
 type SubmitResult = Submitted | Refusal;
@@ -83,9 +84,9 @@ class Entry<Result> implements BatchEntry<Result> {
 /** It rejects if the broker refuses its item. */
 class StepsEntry extends Entry<StepsResponse> {
   override resolve(results: readonly StepsResponse[], at: number): void {
-    const { code, error } = results[at] as Partial<Refusal>;
+    const { code, error, retryable = false } = results[at] as Partial<Refusal>;
     if (code === undefined) super.resolve(results, at);
-    else this.reject(new QueenError(code, error!));
+    else this.reject(new QueenError(code, error!, { retryable }));
   }
 }
 

@@ -25,6 +25,13 @@ import type { Policy } from './definition.ts';
 import type { DeliveredJob, Port } from './port.ts';
 import { prepareQueue } from './queues.ts';
 
+/** How the JSON of an attempt at a `step.run()` begins. */
+const RUN_ENTRY = '{"kind":"run"';
+
+function isFull({ code }: QueenError): boolean {
+  return NO_ROOM.has(code) || code === 'storage_full' || code === 'maintenance';
+}
+
 /** One delivery of a message on the queue of a task. */
 export class Delivery implements Port {
   readonly job: DeliveredJob;
@@ -104,7 +111,7 @@ export class Delivery implements Port {
     return response;
   }
 
-  async #send(request: StepsRequest): Promise<StepsResponse | undefined> {
+  async #sendPersistently(request: StepsRequest): Promise<StepsResponse> {
     const { host, claim } = this.#attempt!;
     const { http } = this.#connection;
     if (claim.renewing !== undefined) await claim.renewing;
@@ -113,8 +120,12 @@ export class Delivery implements Port {
       return await host.jobRoutes.steps(this.job.id, token, request);
     } catch (first) {
       const startMs = http.now();
+      let latest = first as QueenError;
       const shouldRetry = (): boolean =>
-        !host.isStopping && !claim.isEnded && mayStillAck(claim, http.now() - startMs);
+        !host.isStopping &&
+        !claim.isEnded &&
+        !isFull(latest) &&
+        mayStillAck(claim, http.now() - startMs);
       let failure = first as QueenError | undefined;
       let sentToken = token;
       const again = async (): Promise<StepsResponse> => {
@@ -122,7 +133,7 @@ export class Delivery implements Port {
           if (failure !== undefined) throw failure;
           return await host.jobRoutes.steps(this.job.id, (sentToken = claim.token), request);
         } catch (error) {
-          failure = undefined;
+          [failure, latest] = [undefined, error as QueenError];
           // A renewal replaces a receipt.
           await claim.renewing;
           if ((error as QueenError).code !== 'job_not_held' || claim.token === sentToken)
@@ -130,9 +141,27 @@ export class Delivery implements Port {
           return again();
         }
       };
-      return repeatPersistently(http, again, { retryMs: RETRY_MS, shouldRetry }).catch(
-        (error: QueenError) => this.#onRefusal(error, request),
-      );
+      return repeatPersistently(http, again, { retryMs: RETRY_MS, shouldRetry });
+    }
+  }
+
+  /** A step whose result is dropped runs again, so its job stays with this worker until there is room. */
+  async #send(request: StepsRequest): Promise<StepsResponse | undefined> {
+    const { host, claim } = this.#attempt!;
+    const { entries, suspend } = request;
+    const isHeld = (): boolean => !host.isStopping && claim.isHeld;
+    for (let level: 'warn' | 'error' = 'error'; ; level = 'warn') {
+      try {
+        return await this.#sendPersistently(request);
+      } catch (caught) {
+        const error = caught as QueenError;
+        const hasResults = entries.length > 0 && entries.every((it) => it.startsWith(RUN_ENTRY));
+        if (suspend || !hasResults || !isFull(error) || !isHeld())
+          return this.#onRefusal(error, request);
+        this.#log(level, `the result of a step waits for room: ${error.message}`);
+        for (let ms = 0; ms < NO_ROOM_RETRY_MS && isHeld(); ms += RETRY_MS)
+          await this.#connection.http.pause(RETRY_MS);
+      }
     }
   }
 
@@ -143,15 +172,14 @@ export class Delivery implements Port {
       this.#attempt!.claim.lose(leaseLost('the broker rejected the steps of a job'));
       throw GIVE_BACK;
     }
-    const isTooLarge = code === 'payload_too_large' || (status === 413 && code !== 'history_full');
+    const isTooLarge = code.endsWith('too_large') || (status === 413 && code !== 'history_full');
     if (isTooLarge && entries.length > 0) return undefined;
     if (code === 'history_full' || code === 'bad_request')
       throw Object.assign(new NonRetryableError(cause.message), { code });
     // Neither an outage nor a lack of room may use up the retries of a job.
-    const isFull = NO_ROOM.has(code) || code === 'storage_full' || code === 'maintenance';
-    if (!isFull && !retryable && outcomeKnown) throw new Error(text, { cause });
+    if (!isFull(cause) && !retryable && outcomeKnown) throw new Error(text, { cause });
     this.#log('error', `${text}: ${cause.message}`);
-    throw new RetryLaterError(isFull ? NO_ROOM_RETRY_MS : RETRY_MS, text, { cause });
+    throw new RetryLaterError(isFull(cause) ? NO_ROOM_RETRY_MS : RETRY_MS, text, { cause });
   }
 
   #log(level: 'warn' | 'error', text: string, stack?: string): void {

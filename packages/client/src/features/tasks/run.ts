@@ -274,7 +274,9 @@ export class Run implements StepHost, AttemptListener {
       }
       while (history.length < response.length && response.status !== 'suspended') {
         const page = await port.exchange({ from: history.length, entries: [], suspend: false });
-        if (!page?.entries?.length) throw GIVE_BACK;
+        // It has no entries if those of other jobs have filled the response.
+        if (page?.entries === undefined || page.length <= history.length) throw GIVE_BACK;
+        if (this.#halt?.error === GIVE_BACK && page.entries.length === 0) throw GIVE_BACK;
         this.#add(page.entries as Entry[]);
       }
       return response;

@@ -3,8 +3,8 @@
 import { assert } from '@queen-ts/base';
 import { openEntry, readHistories } from '@queen-ts/engine';
 import type { HistoryPage } from '@queen-ts/engine';
-import { parseEvent, parseWrites } from '@queen-ts/protocol';
-import type { HistoryWrite, HistoryWritten, JobsCommand } from '@queen-ts/protocol';
+import { ERRORS, parseEvent, parseWrites } from '@queen-ts/protocol';
+import type { ErrorCode, HistoryWrite, HistoryWritten, JobsCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import type { Call, Shown } from '../contract/index.ts';
 import { readState, refusal, submitCommand } from '../control.ts';
@@ -19,9 +19,14 @@ import { openHolders } from './writes.ts';
 interface ItemError {
   readonly code: string;
   readonly error: string;
+  readonly retryable: boolean;
 }
 
 type Result = HistoryWritten | ItemError;
+
+function itemError(code: string, error: string): ItemError {
+  return { code, error, retryable: ERRORS[code as ErrorCode].retryable };
+}
 
 /** Serves `POST /jobs/steps`. The writes without children share a command, and each other has its own. */
 export async function writeHistories({
@@ -64,7 +69,7 @@ export async function writeHistories({
     const page = read.get(position);
     if (position > 0) parts.push(',');
     if (page === undefined) parts.push(JSON.stringify(result));
-    else if ('kind' in page) parts.push(JSON.stringify({ code: page.code, error: page.message }));
+    else if ('kind' in page) parts.push(JSON.stringify(itemError(page.code, page.message)));
     else {
       parts.push(`{"status":"${(result as HistoryWritten | undefined)?.status ?? 'read'}",`);
       addPage(parts, edge, page);
@@ -91,7 +96,7 @@ async function storeWrites(
   const own = lengths.map((length): Result => ({ status: 'stored', length, clockMs }));
   for (const i of suspended) own[i] = { status: 'suspended', length: lengths[i]!, clockMs };
   for (const i of behind) own[i] = { status: 'behind', length: lengths[i]!, clockMs };
-  for (const { position, code, error } of refused) own[position] = { code, error };
+  for (const { position, code, error } of refused) own[position] = itemError(code, error);
   [...writes.keys()].forEach((position, i) => (results[position] = own[i]));
 }
 
@@ -104,7 +109,7 @@ async function storeCalls(
   const timeoutMs = edge.config.statementTimeoutMs;
   const options = requestOptions(edge, { ...request, timeoutMs, part: String(position) });
   const outcome = await edge.encryption.submit(command, options);
-  if (outcome.kind === 'refused') return { code: outcome.code, error: outcome.message };
+  if (outcome.kind === 'refused') return itemError(outcome.code, outcome.message);
   assert(outcome.kind === 'jobs', () => `a call came to ${outcome.kind}`);
   if (outcome.written!.status !== 'behind') edge.counters.pushMessages += command.items.length;
   return outcome.written!;

@@ -331,7 +331,11 @@ export const JobWrites = z.object({
       JobHistory.partial({ entries: true }).extend({
         status: z.enum(['stored', 'suspended', 'behind', 'read']),
       }),
-      z.object({ error: z.string(), code: z.string() }),
+      z.object({
+        error: z.string(),
+        code: z.string(),
+        retryable: z.boolean().describe('Whether the same item may succeed later.'),
+      }),
     ]),
   ),
 });
