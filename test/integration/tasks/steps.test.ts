@@ -237,3 +237,16 @@ test.for([
   expect(response).toMatchObject({ status: 400, error: expect.stringMatching(error) });
   expect((await s.history()).length).toBe(0);
 });
+
+test.for(['ordered', 'pop'])('the lag of a job counts from its wake-up (%s)', async (mode) => {
+  const s = await flows(mode);
+  await s.write(await s.begin(), 0, [{ kind: 'sleep', name: 's', delayMs: 600_000 }], SUSPEND);
+  const lag = async () => (await s.get('/analytics/consumers')).groups[0].lagWithoutParentsSeconds;
+  await s.clock.advance(590_000);
+  expect([await lag(), (await s.get('/consumer-groups'))[0].state]).toEqual([0, 'Stable']);
+  await s.clock.advance(30_000);
+  expect(await lag()).toBeCloseTo(20, 0);
+  await s.next();
+  await s.clock.advance(10_000);
+  expect(await lag()).toBeCloseTo(10, 0);
+});

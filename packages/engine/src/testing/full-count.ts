@@ -4,7 +4,8 @@ import { assert } from '@queen-ts/base';
 import { DEFAULT_TENANT, QUEUE_MODE_GROUP, SUBSCRIPTION_START, HELD_US } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
 import { SIDE, sideKey } from '../features/jobs/records/keys.ts';
-import { JOB_FLAG } from '../features/jobs/records/record.ts';
+import { JOB_FLAG, isDurable, isOpenState } from '../features/jobs/records/record.ts';
+import type { Job } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { isKafkaOnly } from '../features/kafka-groups/commits.ts';
 import { unreadFrom } from '../inspect/listings/counts.ts';
@@ -182,12 +183,30 @@ function oldestBesideParents(
     const isSuspended = cursors.backoffUntilUs(cursors.find(row, group.number)) === HELD_US;
     if (isSuspended && !isLastResuming(view, group, number)) return Infinity;
     const { handed, fresh } = raw.unsettled(group, row);
+    const goneOnUs = (offset: number): number | undefined => {
+      const job = view.state
+        .feature(Jobs)
+        .at({ queue: group.queue.number, partition: number, offset });
+      return job && isDurableOf(group, job) && job.group === group.name && !job.error
+        ? Math.max(oldestUs, job.updatedUs)
+        : undefined;
+    };
+    if (!group.isPopMode) return goneOnUs(from) ?? oldestUs;
     const others = [...handed].filter(([, it]) => handouts.visibleUs.get(it) !== HELD_US);
-    if (others.length === handed.size) return oldestUs;
-    const offset = others.find(([it]) => it >= from)?.[0] ?? fresh;
-    return offset < partitions.tail.get(row) ? blocks.createdUs(row, offset) : Infinity;
+    const plain = others.filter(([it]) => goneOnUs(it) === undefined);
+    if (plain.length === handed.size) return oldestUs;
+    const offset = plain.find(([it]) => it >= from)?.[0] ?? fresh;
+    return Math.min(
+      offset < partitions.tail.get(row) ? blocks.createdUs(row, offset) : Infinity,
+      ...others.map(([it]) => (it < offset && goneOnUs(it)) || Infinity),
+    );
   };
   return counted.reduce((us, it) => Math.min(us, timeOf(it)), Infinity);
+}
+
+function isDurableOf({ queue }: GroupState, job: Job): boolean {
+  const isThere = job.places.some((it) => it.queue === queue.number);
+  return isThere && isDurable(job) && isOpenState(job.state);
 }
 
 function checkParents(
@@ -208,6 +227,7 @@ function isLastResuming({ state }: EngineView, group: GroupState, partition: num
   const { tenant, number, jobCount } = group.queue;
   const { side, rows } = state.feature(Jobs);
   if (side.countOf(sideKey(tenant, SIDE.RESUME, number, partition)) === 0) return false;
+  for (const job of jobCount === 0 ? [] : rows.jobs()) if (isDurableOf(group, job)) return false;
   if (group.isPopMode) return group.heldHandouts === 0;
   for (const job of jobCount === 0 ? [] : rows.jobs()) {
     if (job.state === 'waiting' && job.flags & JOB_FLAG.SUSPENDED) return false;

@@ -66,7 +66,8 @@ function totalsOf(totals: GroupTotals, calendar: Calendar): GroupBody['totals'] 
 function stateOf(view: GroupView): GroupBody['state'] {
   if (Math.min(view.maxLagSeconds, view.lagWithoutParentsSeconds ?? Infinity) > LAGGING_SECONDS)
     return 'Lagging';
-  return view.hasConsumed ? 'Stable' : 'Dead';
+  // A job that waits has been delivered, but holds its cursor.
+  return view.hasConsumed || view.lagWithoutParentsSeconds !== undefined ? 'Stable' : 'Dead';
 }
 
 export function cursorRow(

@@ -38,6 +38,8 @@ export class PlaceIndex {
   readonly #kept: SortedRows;
   /** (partition, offset, 1 if it is a former place, serial) of the other messages of jobs that can still be cancelled. */
   readonly #dormant: SortedRows;
+  /** By queue number: the active places of open jobs with durable steps. */
+  readonly durable: Map<number, number> = new Map();
   /** By queue number and group: the active places of jobs for that group. */
   readonly #namedGroups = new Map<number, Map<string, number>>();
   readonly #state: State;
@@ -139,6 +141,7 @@ export class PlaceIndex {
     this.#active.toggle([queue, partition, offset, job.serial], change);
     if (isSuspended(job)) this.#state.skips.hold(partition, offset, job.group!, change);
     if (isStepped(job)) this.#stepped.toggle([partition, offset, job.serial], change);
+    if (isStepped(job) && hasFlag(job, JOB_FLAG.DURABLE)) addTo(this.durable, queue, change);
     if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealed, queue, change);
     if (job.group !== undefined) this.#countGroup(queue, job.group, change);
     this.count(queue, change);
