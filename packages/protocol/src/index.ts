@@ -247,6 +247,7 @@ export {
   jobTransactionId,
   mintedJobId,
   resultSize,
+  TASK_GROUP,
 } from './features/jobs/convention.ts';
 export type { JobHolder, JobReport, JobState } from './features/jobs/convention.ts';
 export type { JobItem, JobsCommand, JobsOutcome, JobStep } from './features/jobs/feature.ts';

@@ -162,3 +162,59 @@ test('jobs whose histories exceed one response together are not given back', asy
   expect(await Promise.all(jobs.map(stateOf))).toEqual(['completed', 'completed']);
   expect(order[0]).toBe('end');
 });
+
+test('a call that depends on a missing job fails its job, and says why', async () => {
+  const { queen, clock } = await start();
+  let runs = 0;
+  const flow = task('flow', {
+    run: (_input, { step }) => ++runs < 3 && step.call('late', child, 1, { dependsOn: ['gone'] }),
+  });
+  void queen.work(flow);
+  const job = await queen.submit(flow);
+  await clock.advance();
+  expect(await endOf(job)).toMatch(/^job_failed: .*job_not_found.*gone/);
+});
+
+test('a wake event from outside holds a slot for a minute at most', async () => {
+  const { queen, clock, broker } = await start();
+  const flow = task('flow', { run: (_input, { step }) => step.sleep('nap', '2m') });
+  void queen.work(flow);
+  const job = await queen.submit(flow);
+  await clock.advance(1000);
+  await callsOf(broker.fetch).post(`/jobs/${job.id}/events`, { name: 'queen:wake', data: 1e12 });
+  await clock.advance(65_000);
+  const state = await stateOf(job);
+  await clock.advance(60_000);
+  expect(state).toBe('waiting');
+});
+
+const flaky = task('flaky', {
+  retries: 0,
+  async run(seconds, { step }) {
+    await step.sleep('work', seconds * 1000);
+    return step.run('end', ({ attempt }) => (attempt > 1 ? seconds : Promise.reject('down')));
+  },
+});
+
+test('one retry() also goes on with the children that have failed after their parent', async () => {
+  const { queen, clock } = await start();
+  const flow = task('flow', {
+    run: (_input, { step }) => Promise.all([1, 2].map((n) => step.call('part', flaky, n))),
+  });
+  void queen.work([flow, flaky]);
+  const job = await queen.submit(flow);
+  await clock.advance(3000);
+  await job.retry();
+  expect(await endOf(job)).toEqual([1, 2]);
+});
+
+test('a seek that brings a failed job back runs its failed step again', async () => {
+  const { queen, clock, broker } = await start();
+  void queen.work(flaky);
+  const job = await queen.submit(flaky, 1);
+  await clock.advance(2000);
+  const seek = { timestamp: '2000-01-01T00:00:00Z' };
+  await callsOf(broker.fetch).post('/consumer-groups/tasks/queues/flaky/seek', seek);
+  await clock.advance(1000);
+  expect(await endOf(job)).toBe(1);
+});

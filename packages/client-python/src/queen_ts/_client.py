@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from ._errors import NonRetryableError, QueenError
 from ._http import Batcher, Http, Settings
-from ._queues import create
+from ._queues import GROUP, create
 from ._task import Task, trace_headers
 from ._values import Duration, encode, identifier, plain, seconds, whole
 from ._waits import Waits
@@ -148,7 +148,8 @@ class AsyncQueen(Tasks):
             "dependsOn": plain(depends_on, "depends_on"),
             "headers": trace_headers() or None,
         }
-        job = {"queue": task, "id": uuid.uuid4().hex if id is None else _job_id(id), "payload": payload}
+        job_id = uuid.uuid4().hex if id is None else _job_id(id)
+        job = {"queue": task, "group": GROUP, "id": job_id, "payload": payload}
         text = encode(job | {name: value for name, value in optional.items() if value is not None})
         session = self._session
         if not (created := session.queues.get(task)) or (created.done() and created.exception()):

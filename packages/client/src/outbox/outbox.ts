@@ -5,7 +5,12 @@ import type { OpenTelemetryApi } from '../core/telemetry.ts';
 import { invalidArgument, QueenError } from '../errors.ts';
 import { encodeJob } from '../features/jobs/encode.ts';
 import type { SubmitOptions } from '../features/jobs/encode.ts';
-import { findDefinition, PLAIN_SUBMITTER, readJob } from '../features/tasks/definition.ts';
+import {
+  findDefinition,
+  PLAIN_SUBMITTER,
+  readJob,
+  TASK_GROUP,
+} from '../features/tasks/definition.ts';
 import type { TaskArguments, TaskRef, TaskSubmitOptions } from '../features/tasks/types.ts';
 import { durationMs, knownKeys, nonEmpty } from '../input/arguments.ts';
 import { defaultPartition, readPriority } from '../input/priority.ts';
@@ -277,7 +282,8 @@ function readRows<Options>(
       checkOptions(method, options, TASK_OPTIONS);
       const { id, partition, ...job } = readJob(task, payload, options, PLAIN_SUBMITTER);
       if (job.validation !== undefined) validations!.push(job.validation);
-      const row = { ...job.options, id, partition, queue: job.queue, payload: payload ?? null };
+      const place = { id, partition, queue: job.queue, group: TASK_GROUP };
+      const row = { ...job.options, ...place, payload: payload ?? null };
       return row as unknown as OutboxRow<Options>;
     }
     checkOptions(method, options, known);

@@ -192,13 +192,13 @@ export function readJob(
   return { id, queue: policy.queue, partition, maxDelayMs, options, payload, validation };
 }
 
-/** A job as JSON. */
+/** A job as JSON. It names its group, or the ack of any other group would complete it. */
 export function encodeTaskJob(
   { queue, partition, maxDelayMs, payload, options }: TaskJob,
   id: string | undefined,
   traceContext: MessageHeaders | undefined,
 ): string {
-  const destination = { id, queue, partition, group: undefined, maxDelayMs };
+  const destination = { id, queue, partition, group: TASK_GROUP, maxDelayMs };
   return encodeJob(destination, payload, options, traceContext);
 }
 

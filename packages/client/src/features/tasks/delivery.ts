@@ -25,7 +25,8 @@ import type { Policy } from './definition.ts';
 import type { DeliveredJob, Port } from './port.ts';
 import { prepareQueue } from './queues.ts';
 
-/** How the JSON of an attempt at a `step.run()` begins. */
+/** How the JSON of these entries begins. */
+const CALL_ENTRY = '{"kind":"call"';
 const RUN_ENTRY = '{"kind":"run"';
 
 function isFull({ code }: QueenError): boolean {
@@ -168,13 +169,15 @@ export class Delivery implements Port {
   #onRefusal(cause: QueenError, { entries }: StepsRequest): undefined {
     const { code, status, retryable, outcomeKnown } = cause;
     const text = "the job's steps were not stored";
-    if (code === 'job_not_held' || code === 'job_not_found') {
+    // It may be a dependency of a child that is missing.
+    const isWrongCall = code === 'job_not_found' && entries.some((it) => it.startsWith(CALL_ENTRY));
+    if (code === 'job_not_held' || (code === 'job_not_found' && !isWrongCall)) {
       this.#attempt!.claim.lose(leaseLost('the broker rejected the steps of a job'));
       throw GIVE_BACK;
     }
     const isTooLarge = code.endsWith('too_large') || (status === 413 && code !== 'history_full');
     if (isTooLarge && entries.length > 0) return undefined;
-    if (code === 'history_full' || code === 'bad_request')
+    if (code === 'history_full' || code === 'bad_request' || isWrongCall)
       throw Object.assign(new NonRetryableError(cause.message), { code });
     // Neither an outage nor a lack of room may use up the retries of a job.
     if (!isFull(cause) && !retryable && outcomeKnown) throw new Error(text, { cause });

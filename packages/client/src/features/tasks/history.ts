@@ -5,6 +5,9 @@ import { STACK_MARK } from '../../consume/failure.ts';
 /** A worker sends it to a job that it has suspended, if the code goes on by itself. Its data is a time in milliseconds. */
 export const WAKE_EVENT = 'queen:wake';
 
+/** Any producer can send that event. */
+const LINGER_MS_MAX = 60_000;
+
 const ERROR_TEXT = /^([\w$.]+)(?: \[([^\]\n]+)\])?: /;
 
 export type StepKind = 'run' | 'call' | 'sleep' | 'wait';
@@ -108,7 +111,7 @@ export class History {
   readonly #listener: HistoryListener | undefined;
   #endCount = 0;
   #lastCompleted: StepRecord | undefined;
-  #failedSteps: readonly string[] | undefined;
+  #failedSteps: string[] | undefined;
   /** The waiting steps that have a due time, earliest first. */
   readonly #timed: StepRecord[] = [];
   /** Waiting steps by the name of their event or the id of their child, and the events that none has taken. */
@@ -140,7 +143,7 @@ export class History {
     else if (kind === 'event') this.#event(entry);
     else if (kind === 'child') this.#child(entry);
     else if (kind === 'cancel') this.#cancel(entry);
-    else if (kind === 'failure') this.#failedSteps = entry.final ? undefined : entry.steps;
+    else if (kind === 'failure') this.#failedSteps = entry.final ? undefined : entry.steps?.slice();
     else if (kind === 'retry') this.#retry();
     this.#expire(entry);
     this.hasJustEnded = this.#endCount > endCount;
@@ -162,6 +165,7 @@ export class History {
     if (record === undefined) this.steps.set(entry.name!, (record = new StepRecord(entry)));
     this.#stopWaiting(record);
     this.lingerMs = 0;
+    this.#failedSteps = undefined;
     record.entry = entry;
     record.attempts += 1;
     const error = (entry.error ?? undefined) as StepFailure | undefined;
@@ -181,7 +185,7 @@ export class History {
 
   #event(entry: Entry): void {
     const record = this.#waits?.get(entry.event!)?.[0];
-    if (entry.event === WAKE_EVENT) this.lingerMs = Number(entry.data);
+    if (entry.event === WAKE_EVENT) this.lingerMs = Math.min(Number(entry.data), LINGER_MS_MAX);
     else if (record === undefined) put((this.#events ??= new Map()), entry.event!, entry);
     else this.#end(record, entry, entry.data ?? null);
   }
@@ -190,6 +194,8 @@ export class History {
     const error = entry.state === 'completed' ? undefined : failureOfChild(entry);
     for (const record of this.#calls?.get(entry.job!)?.slice() ?? []) {
       record.isChildFailed = entry.state === 'failed';
+      // The code has ended, so it has not seen this failure.
+      if (record.isChildFailed) this.#failedSteps?.push(record.name);
       this.#end(record, entry, entry.result, error);
     }
   }

@@ -13,6 +13,7 @@ import { openBlock } from '../../messaging/stored-blocks.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
+import { retried } from './history/append.ts';
 import { placeAt } from './places.ts';
 import { hasFailedWithOther } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
@@ -44,7 +45,7 @@ export function reopenFailed(
       isOwn &&
       job.places.some((it) => it.partition === start.partition && it.offset === found.offset)
     )
-      updateJob(context, job, { state: 'waiting', letter: 0 });
+      updateJob(context, job, { ...retried(context, job), state: 'waiting', letter: 0 });
   }
 }
 

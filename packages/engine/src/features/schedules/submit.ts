@@ -1,6 +1,12 @@
 // The run of a schedule that submits a job.
 
-import { JOB_LIFETIMES, jobTransactionId, mintedJobId, SEALING } from '@queen-ts/protocol';
+import {
+  JOB_LIFETIMES,
+  jobTransactionId,
+  mintedJobId,
+  SEALING,
+  TASK_GROUP,
+} from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import type { Outgoing } from '../../messaging/envelope/push.ts';
 import { derivedId } from '../../messaging/push/derived-id.ts';
@@ -17,13 +23,16 @@ export function submitRun(
   const { partition, producerSub, isSealed: isEncrypted } = envelope;
   const idBase = derivedId(context, transactionId);
   const id = mintedJobId(idBase, 0);
+  const target = context.scope.queueNamed(queue);
+  // Otherwise the ack of any other group would complete the job of a task.
+  const group = target?.options.durableSteps ? target.groupByName(TASK_GROUP)?.name : undefined;
   // The stored payload is bound to the transaction ids of the schedule, and a job's message has another.
   const payload = isEncrypted
     ? sealAgain(
         context.state,
         { tenant: context.scope.tenant, queue, partition },
         { id, transactionId, payload: envelope.payload, isEncrypted, isMinted: false },
-        jobTransactionId(id, undefined),
+        jobTransactionId(id, group),
       )
     : envelope.payload;
   if (payload === undefined) return LEADER_LACKS_KEY;
@@ -34,7 +43,7 @@ export function submitRun(
     queue,
     payload,
     transactionId,
-    group: undefined,
+    group,
     key: undefined,
     delayUs: 0,
     dependsOn: [],

@@ -106,3 +106,6 @@ export function jobTransactionId(id: string, group: string | undefined): string 
 export function jobIdIn(transactionId: string): string | undefined {
   return /^queen-job:([\w-]{1,64})(?::|$)/.exec(transactionId)?.[1];
 }
+
+/** The group in which the SDKs run tasks. */
+export const TASK_GROUP = 'tasks';

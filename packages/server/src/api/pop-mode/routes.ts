@@ -1,7 +1,12 @@
 // Pop mode: how groups consume, what is in flight for them, and receipts.
 
 import { IN_FLIGHT_STATES, readGroupMode } from '@queen-ts/engine';
-import { CONFIGURED_QUEUE_DEFAULTS, CONSUMPTION, resolvePopOptions } from '@queen-ts/protocol';
+import {
+  CONFIGURED_QUEUE_DEFAULTS,
+  CONSUMPTION,
+  resolvePopOptions,
+  TASK_GROUP,
+} from '@queen-ts/protocol';
 import { BAD_QUERY } from '../../http/operation.ts';
 import { newReceiptSecret } from '../../security/receipts/receipts.ts';
 import { feature, mayTake, parameter, returns, route, takes } from '../contract/index.ts';
@@ -23,9 +28,6 @@ import * as schemas from './schemas.ts';
 /** Receipts look like this. */
 const RECEIPT = 'r1.1.BAIBABEBAA.mUw8rC0nZ3v9k1qT6y5xbA';
 const NEWER_RECEIPT = 'r1.1.BAIBABEBAQ.Qd2pX7sLhE4cW0aYf8uJ9g';
-
-/** The group of every task's workers. */
-const TASK_GROUP = 'tasks';
 
 /** All jobs of a task may be in one partition, so it gets the highest cap. */
 const INDEPENDENT_TASKS = { maxInFlight: 20_000, lateAck: 'accept' } as const;
