@@ -135,8 +135,10 @@ export class Run implements StepHost, AttemptListener {
     if (response === undefined || this.#halt !== undefined) {
       this.#halt!.isOver = true;
     } else if (!this.#hasBegun) {
-      if (history.cancellation !== undefined && history.steps.size === 0)
-        this.#outcome = { result: undefined };
+      // A first step may have been cut off, and must be compensated. Code that takes only its input has none.
+      const isCutOff = history.cancellation !== undefined && history.steps.size === 0;
+      if (isCutOff) this.#onCancel(history.cancellation);
+      if (isCutOff && this.definition.run!.length === 1) this.#outcome = { result: undefined };
       else void this.#call(port.job.input);
     } else if (response.length < length || history.retryCount > retryCount) {
       this.#detach().resolve(STALE);
