@@ -1,0 +1,39 @@
+// A worker of both examples, whose outside services tell the test's provider of each call. It prints its lost leases.
+
+import { Queen } from 'queen-ts';
+import type { StepContext } from 'queen-ts';
+import { mock } from '../../../examples/agent/mock.ts';
+import { chatTask } from '../../../examples/agent/tasks.ts';
+import { orderTasks } from '../../../examples/order/tasks.ts';
+
+const queen = new Queen({ urls: process.env['QUEEN_URL']!.split(',') });
+
+async function call(service: string, subject: string, step: StepContext): Promise<void> {
+  const body = JSON.stringify({ service, subject, key: step.idempotencyKey, pid: process.pid });
+  const response = await fetch(process.env['PROVIDER_URL']!, { method: 'POST', body });
+  await response.text();
+  if (!response.ok) throw new Error('the provider is busy');
+}
+
+const services = mock(10);
+const worker = queen.work(
+  [
+    ...orderTasks({
+      charge: ({ id }, step) => call('charge', id, step),
+      ship: ({ id }, step) => call('ship', id, step).then(() => `parcel-${id}`),
+      refund: ({ id }, step) => call('refund', id, step),
+    }),
+    chatTask(queen, {
+      async *model(memory, step) {
+        await call('model', memory.findLast(({ role }) => role === 'user')!.text, step);
+        yield* services.model(memory, step);
+      },
+      search: (query, step) => call('search', query, step).then(() => services.search(query, step)),
+    }),
+  ],
+  { concurrency: 20 },
+);
+const print = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`);
+void worker.on('leaseLost', ({ jobId }) => print({ jobId, atMs: Date.now() }));
+print({ isReady: true });
+await worker;
