@@ -13,11 +13,11 @@ export interface Order {
 
 /** The outside services. Each takes the step's `idempotencyKey`, because a step that was running at a crash repeats. */
 export interface Shop {
-  charge(order: Order, step: StepContext): Promise<void>;
+  charge(order: Order, step: StepContext): Promise<unknown>;
   /** Gives a tracking code. */
   ship(order: Order, step: StepContext): Promise<string>;
   /** Pays back whatever was charged for the order, and stops its shipment. */
-  refund(order: Order, step: StepContext): Promise<void>;
+  refund(order: Order, step: StepContext): Promise<unknown>;
 }
 
 export const approval = event<{ isApproved: boolean }>('approval');

@@ -8,11 +8,13 @@ import { orderTasks } from '../../../examples/order/tasks.ts';
 
 const queen = new Queen({ urls: process.env['QUEEN_URL']!.split(',') });
 
-async function call(service: string, subject: string, step: StepContext): Promise<void> {
+/** Gives the call's mark, which each service puts into its result. */
+async function call(service: string, subject: string, step: StepContext): Promise<string> {
   const body = JSON.stringify({ service, subject, key: step.idempotencyKey, pid: process.pid });
   const response = await fetch(process.env['PROVIDER_URL']!, { method: 'POST', body });
-  await response.text();
+  const mark = await response.text();
   if (!response.ok) throw new Error('the provider is busy');
+  return mark;
 }
 
 const services = mock(10);
@@ -20,15 +22,20 @@ const worker = queen.work(
   [
     ...orderTasks({
       charge: ({ id }, step) => call('charge', id, step),
-      ship: ({ id }, step) => call('ship', id, step).then(() => `parcel-${id}`),
+      ship: ({ id }, step) => call('ship', id, step),
       refund: ({ id }, step) => call('refund', id, step),
     }),
     chatTask(queen, {
       async *model(memory, step) {
-        await call('model', memory.findLast(({ role }) => role === 'user')!.text, step);
-        yield* services.model(memory, step);
+        const mark = await call(
+          'model',
+          memory.findLast(({ role }) => role === 'user')!.text,
+          step,
+        );
+        for await (const part of services.model(memory, step)) yield { ...part, mark };
       },
-      search: (query, step) => call('search', query, step).then(() => services.search(query, step)),
+      search: (query, step) =>
+        call('search', query, step).then((mark) => services.search(mark, step)),
     }),
   ],
   { concurrency: 20 },

@@ -32,6 +32,8 @@ interface Call {
   readonly pid: number;
   readonly atMs: number;
   readonly hasFailed: boolean;
+  /** The response, by which a stored result names its call. */
+  readonly mark: string;
 }
 
 const times = <T>(count: number, make: (i: number) => T) =>
@@ -57,8 +59,9 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
     json(request).then(
       (body) => {
         const hasFailed = below(30) === 0;
-        calls.push({ ...(body as Call), atMs: Date.now(), hasFailed });
-        setTimeout(() => response.writeHead(hasFailed ? 503 : 200).end(), 20 + below(400));
+        const mark = `<${calls.length}>`;
+        calls.push({ ...(body as Call), atMs: Date.now(), hasFailed, mark });
+        setTimeout(() => response.writeHead(hasFailed ? 503 : 200).end(mark), 20 + below(400));
       },
       () => response.destroy(), // its worker was killed
     );
@@ -204,7 +207,7 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
     if (cancelled.has(id))
       expect(state, about).toMatch(isRefused ? /cancelled|failed/ : /cancelled/);
     else if (isRefused) expect(state, about).toBe('failed');
-    else expect([state, result], about).toEqual(['completed', `parcel-${id}`]);
+    else expect([state, result], about).toEqual(['completed', expect.stringMatching(/^<\d+>$/)]);
     if (isRefused) expect(keysOf('ship').size, about).toBe(0);
     if (hasShipped) expect([keysOf('charge').size, keysOf('ship').size], about).toEqual([1, 1]);
     if (own.length > 0) expect(isRefunded, about).toBe(!hasShipped);
@@ -243,17 +246,19 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
     const job = queen.job(jobId);
     const stored =
       name === '' ? await job.status() : (await job.history()).find((it) => it.name === name)!;
-    const about = JSON.stringify({ own, stored, killedAtMs: [...killedAtMs], lostLeases });
-    if (stored.state === 'completed')
-      expect(Date.parse(stored.finishedAt!), about).toBeGreaterThanOrEqual(own.at(-1)!.atMs);
-    for (const [i, { pid, atMs, hasFailed }] of own.slice(0, -1).entries()) {
-      if (hasFailed) repeats.afterFailure += 1;
-      else if (killedAtMs.get(pid)! <= own[i + 1]!.atMs) repeats.afterKill += 1;
+    const about = JSON.stringify({ own, killedAtMs: [...killedAtMs], lostLeases });
+    const hasLostLease = ({ pid, atMs }: Call) =>
+      lostLeases.some((it) => it.pid === pid && it.jobId === jobId && it.atMs >= atMs);
+    if (stored.state === 'completed') {
+      // A job's result may still be accepted after its lease, while the repeat is running.
+      const kept = own.find(({ mark }) => JSON.stringify(stored.result).includes(mark))!;
+      expect(kept === own.at(-1) || (name === '' && hasLostLease(kept)), about).toBe(true);
+    }
+    for (const [i, call] of own.slice(0, -1).entries()) {
+      if (call.hasFailed) repeats.afterFailure += 1;
+      else if (killedAtMs.get(call.pid)! <= own[i + 1]!.atMs) repeats.afterKill += 1;
       else {
-        const isLost = lostLeases.some(
-          (it) => it.pid === pid && it.jobId === jobId && it.atMs >= atMs,
-        );
-        expect(isLost, about).toBe(true);
+        expect(hasLostLease(call), about).toBe(true);
         repeats.afterLostLease += 1;
       }
     }
