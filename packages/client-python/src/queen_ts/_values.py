@@ -75,13 +75,16 @@ def _plain(value: Any, path: str) -> Any:
                 raise TypeError(f"{path} has the key {key!r}, and JSON has only texts as keys")
         return {key: _plain(item, f"{path}.{key}") for key, item in value.items()}
     if hasattr(type(value), "model_dump_json"):
-        text = value.model_dump_json(by_alias=True, round_trip=True)
-        copy = dict(value.model_validate_json(text, by_alias=True, by_name=True))
+        copy = dict(
+            value.model_validate_json(
+                value.model_dump_json(by_alias=False, round_trip=True), by_alias=False, by_name=True
+            )
+        )
         if changed := [name for name, field in value if copy.get(name) != field]:
             raise ValueError(
                 f"{path}.{changed[0]} would be changed by JSON: pass model_dump(mode='json') to accept that"
             )
-        return _plain(json.loads(text), path)
+        return _plain(json.loads(value.model_dump_json(by_alias=True)), path)
     raise TypeError(
         f"{path} is a {type(value).__name__}, which JSON cannot hold: use a dict, list, text, number or Pydantic model"
     )
