@@ -2,6 +2,7 @@
 
 import inspect
 import json
+import re
 import sys
 import threading
 from annotationlib import Format
@@ -59,10 +60,14 @@ class Task:
 
     @cached_property
     def parameters(self) -> list[inspect.Parameter]:
-        """That of the input, and that of the context if the code requires one."""
+        """That of the input, and that of the context if the code requires one or names its type."""
         signature = inspect.signature(self.run, annotation_format=Format.FORWARDREF)
         given = list(signature.parameters.values())
-        used = given[:1] + [it for it in given[1:2] if it.default is it.empty and it.kind < it.VAR_POSITIONAL]
+        used = given[:1] + [
+            it
+            for it in given[1:2]
+            if it.kind < it.VAR_POSITIONAL and (it.default is it.empty or re.search(r"\bContext\b", str(it.annotation)))
+        ]
         try:
             signature.bind(*range(len(used) or 1))
         except TypeError as error:
