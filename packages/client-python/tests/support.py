@@ -84,10 +84,10 @@ class Broker:
 
 
 @contextmanager
-def working(queen, concurrency=4, **options):
+def working(queen, concurrency=4):
     """Runs the worker in another thread, and drains it at the end."""
     loop = asyncio.new_event_loop()
-    work = loop.create_task(queen._async.work(concurrency, **options))
+    work = loop.create_task(queen._async.work(concurrency))
     thread = threading.Thread(target=loop.run_until_complete, args=[asyncio.wait([work])], daemon=True)
     thread.start()
     try:

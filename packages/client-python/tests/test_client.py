@@ -62,14 +62,14 @@ def test_refuses_what_json_would_change(queen, name, value, cause):
         (lambda q: q.task(print), "needs a name"),
         (lambda q: q.task("a", timeout="30"), "timeout must be"),
         (lambda q: q.task("a", retries=-1), "retries must be"),
+        (lambda q: (q.task("b", backoff=[])(len), q.work()), "backoff"),
+        (lambda q: (q.task("b", backoff=[1] * 33)(len), q.work()), "backoff"),
         (lambda q: q.task("a")(lambda: 1), "must take"),
         (lambda q: q.task("a")(lambda a, b, c: 1), "must take"),
         (lambda q: [q.task("a")(it) for it in (len, abs)], "two functions"),
         (lambda q: q.work(), "needs a task"),
         (lambda q: q.submit("a", id="a/b"), "id must have"),
         (lambda q: q.submit("a", partition=1.5), "partition must be"),
-        (lambda q: q.submit("a", priority=10), "priority"),
-        (lambda q: q.submit("a", depends_on=["none"]), "none"),
         (lambda q: q.job("none").result(), "no job none"),
     ],
 )
@@ -87,8 +87,8 @@ def test_values_arrive_unchanged(queen, name):
 
 
 def test_handles(queen, name):
-    job = queen.submit(name, 1, id=name, key="k", delay=timedelta(hours=1))
-    assert queen.submit(name, 2, id=name).id == queen.submit(name, 3, key="k").id == name
+    job = queen.submit(name, 1, id=name, delay=timedelta(hours=1))
+    assert queen.submit(name, 2, id=name).id == name
     assert job.status()["waitingFor"] == "delay"
     with pytest.raises(TimeoutError, match=name):
         job.result(0.05)
@@ -108,7 +108,7 @@ def test_calls_share_requests_and_fail_alone(proxy, name):
 
     async def main():
         async with queen:
-            submits = [queen.submit(name, n, priority=10 if n == 7 else None) for n in range(1201)]
+            submits = [queen.submit(name, "x" * (2 << 20) if n == 7 else n) for n in range(1201)]
             jobs = await asyncio.gather(*submits, return_exceptions=True)
             assert isinstance(jobs.pop(7), QueenError)
             results = asyncio.gather(*(job.result(60) for job in jobs))

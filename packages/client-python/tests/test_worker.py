@@ -10,10 +10,10 @@ from datetime import UTC, datetime
 import pytest
 from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, computed_field
 from support import eventually, program, working
 
-from queen_ts import NonRetryableError, PauseKeyError, Queen, QueenError
+from queen_ts import Context, NonRetryableError, PauseKeyError, Queen, QueenError
 
 
 def failure(job):
@@ -91,6 +91,73 @@ class Order(BaseModel, strict=True):
     due_at: datetime = Field(alias="dueAt")
 
 
+def test_a_model_is_stored_as_pydantic_writes_it(queen, name):
+    class Receipt(BaseModel):
+        net_cents: int = Field(serialization_alias="netCents")
+
+    class Invoice(BaseModel):
+        @computed_field
+        def total(self) -> int:
+            return 2
+
+    queen.task(name)(lambda is_receipt: Receipt(net_cents=1) if is_receipt else Invoice())
+    with working(queen):
+        assert queen.submit(name, False).result(60) == {"total": 2}
+        assert queen.submit(name, True).result(60) == {"netCents": 1}
+
+
+def test_a_plain_function_may_return_a_coroutine(queen, name):
+    async def run(n):
+        await asyncio.sleep(n)
+        return n
+
+    queen.task(name)(lambda n: run(n))  # as many decorators do
+    queen.task(name + "a", timeout="50ms", retries=0)(lambda n: run(n))
+    with working(queen):
+        assert queen.submit(name, 0).result(60) == 0
+        assert "timeout" in str(failure(queen.submit(name + "a", 600)))
+
+
+def test_a_context_with_a_default_is_passed(queen, name):
+    @queen.task(name)
+    def run(_, job: Context | None = None):
+        return job and job.id
+
+    with working(queen):
+        assert queen.submit(name, id=name).result(60) == name
+
+
+def test_a_job_that_waits_for_a_blocked_loop_does_not_time_out(queen, name):
+    @queen.task(name + "a", retries=0)
+    async def blocks(_):
+        queen.submit(name, id=name)
+        eventually(lambda: queen.job(name).status()["state"] == "running")
+        time.sleep(0.3)  # noqa: ASYNC251
+
+    @queen.task(name, timeout="200ms", retries=0)
+    async def quick(_):
+        return "ran"
+
+    with working(queen):
+        queen.submit(name + "a").result(60)
+        assert queen.job(name).result(60) == "ran"
+
+
+def test_a_queue_that_is_deleted_gets_its_options_again(queen, broker, name, monkeypatch):
+    def is_adopted():
+        options = broker.http.get(f"/api/v1/resources/queues/{name}").json().get("options", {})
+        mode = broker.http.get(f"/api/v1/consumer-groups/tasks/queues/{name}/mode").json().get("mode")
+        return (options.get("retryLimit"), options.get("preset"), mode) == (0, "jobs", "pop")
+
+    monkeypatch.setattr("queen_ts._queues._CHECK_SECONDS", 0.05)
+    queen.task(name, retries=0)(lambda n: n)
+    with working(queen):
+        queen.submit(name).result(60)
+        broker.api("DELETE", f"/resources/queues/{name}?force=true")
+        queen.submit(name)
+        eventually(is_adopted)
+
+
 def test_the_trace_goes_on(queen, name):
     def in_thread(_):
         span = trace.get_current_span()
@@ -152,11 +219,31 @@ def test_no_retry_runs_beside_a_thread_that_has_timed_out(queen, name):
     assert events == ["start", "timeout"] * 2
 
 
+def test_a_thread_that_ignores_its_timeout_is_interrupted_before_its_retry(queen, name, monkeypatch):
+    events = []
+
+    @queen.task(name, timeout="50ms", retries=1, backoff=0)
+    def run(_, job):
+        events.append("start")
+        try:
+            while job.attempt == 1 and len(events) == 1:
+                time.sleep(0.01)
+        finally:
+            events.append("end")
+
+    monkeypatch.setattr("queen_ts._worker._GRACE_SECONDS", 0.01)
+    with working(queen):
+        queen.submit(name).result(60)
+    assert events == ["start", "end"] * 2
+
+
 def test_threads_that_hang_fail_their_jobs_and_at_last_end_the_process(queen, broker, name):
     source = f"""
-        queen.task("{name}", timeout="10ms", retries=0)(time.sleep)
+        queen.task("{name}", timeout="100ms", retries=0)(time.sleep)
+        from queen_ts import _worker
+        _worker._GRACE_SECONDS = _worker._CLEANUP_SECONDS = 0.01
         try:
-            queen.work(2, grace="10ms")
+            queen.work(2)
         except QueenError as error:
             print(error.code)"""
     with program(broker.url, source) as worker:
@@ -181,6 +268,20 @@ def test_a_partition_runs_in_order(queen, name):
     with working(queen, 12):
         assert [job.result(60) for job in jobs] == [None] * 24
     assert sorted(seen, key=lambda it: it[0]) == [[key, n] for key in "abc" for n in range(8)]
+
+
+def test_an_ordered_task_of_another_program_needs_a_partition(queen, broker, name, monkeypatch):
+    monkeypatch.setattr("queen_ts._client._RECHECK_SECONDS", 0)
+    queen.task(name, partition=lambda it: it)(lambda _, job: job.partition)
+    broker.api("POST", "/configure", {"queue": name, "options": {}})
+    with Queen(broker.url) as other:
+        early = [other.submit(name) for _ in range(2)]  # until a worker has run, the mode is only the default
+        with working(queen):
+            assert [job.result(60) for job in early] == ["Default"] * 2
+            with pytest.raises(ValueError, match="partition="):
+                other.submit(name, "a")
+            assert other.submit(name, "a", partition="a").result(60) == "a"
+    assert broker.api("GET", f"/jobs/counts?queue={name}")["counts"]["completed"] == 3
 
 
 def test_a_job_that_is_cancelled_in_a_batch_does_not_start(queen, name):

@@ -8,7 +8,6 @@ from typing import Any, Concatenate, Self
 
 from ._client import AsyncJob, AsyncQueen, Tasks
 from ._runner import post, start_loop
-from ._values import Duration
 
 type _Method[**P, R] = Callable[Concatenate[Any, P], R]
 
@@ -56,11 +55,11 @@ class Queen(Tasks):
     def job(self, id: str | int) -> Job:
         return Job(self._async.job(id))
 
-    def work(self, concurrency: int = 10, *, grace: Duration = 30) -> None:
+    def work(self, concurrency: int = 10) -> None:
         """Runs the tasks until SIGTERM or SIGINT, and then lets the running jobs finish."""
         home = start_loop()
         try:
-            worker = self._start_worker(concurrency, grace, home)
+            worker = self._start_worker(concurrency, home)
             with worker.signals():
                 worker.ended.result()
         finally:

@@ -5,18 +5,21 @@ import math
 import os
 import re
 import ssl
+import time
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Self
 from urllib.parse import urlsplit
 
 from ._errors import NonRetryableError, QueenError
 from ._http import Batcher, Http, Settings
-from ._queues import GROUP, create
+from ._queues import GROUP, create, refuse_if_ordered
 from ._task import Task, trace_headers
 from ._values import Duration, encode, identifier, plain, seconds, whole
 from ._waits import Waits
 from ._worker import Worker
+
+_RECHECK_SECONDS = 30  # a deploy can make a task ordered
 
 
 class _Session:
@@ -26,7 +29,18 @@ class _Session:
         self.http = Http(settings)
         self.submits = Batcher(self.http, "POST /jobs", b'{"jobs":[%s]}', "jobs")
         self.waits = Waits(self.http)
-        self.queues: dict[str, asyncio.Task[None]] = {}
+        self._shared: dict[str, tuple[asyncio.Task[None], float]] = {}
+
+    async def share(self, key: str, start: Callable[[], Coroutine[Any, Any, None]], lasts: float = math.inf) -> None:
+        """Does some work once for all callers, and again after its failure or after `lasts` seconds."""
+        work, until = self._shared.get(key, (None, 0))
+        if not work or (work.done() and (work.cancelled() or work.exception() or time.monotonic() > until)):
+            self._shared[key] = (work := self.http.spawn(start())), time.monotonic() + lasts
+        if not work.done():
+            await asyncio.wait([work])
+            if work.cancelled():
+                raise QueenError("the client was closed", "closed")
+            work.result()
 
 
 class Tasks:
@@ -80,8 +94,6 @@ class Tasks:
         if partition is not None and not callable(partition):
             raise TypeError("partition must be a function of the input")
         waits = backoff if isinstance(backoff, list) or backoff is None else [backoff]
-        if waits is not None and not 1 <= len(waits) <= 32:
-            raise ValueError("backoff must be a duration, or a list of 1 to 32")
         options = {
             "retryLimit": None if retries is None else whole("retries", retries, 0),
             "backoffMs": waits and [round(seconds("backoff", it, 0, 7) * 1000) for it in waits],
@@ -102,11 +114,11 @@ class Tasks:
 
         return register
 
-    def _start_worker(self, concurrency: int, grace: Duration, home: asyncio.AbstractEventLoop) -> Worker:
+    def _start_worker(self, concurrency: int, home: asyncio.AbstractEventLoop) -> Worker:
         if not (tasks := list(self._tasks.values())):
             raise ValueError("work() needs a task: register one with @queen.task(name)")
         _ = [task.adapter for task in tasks]  # a wrong annotation shows now
-        return Worker(self._settings, tasks, whole("concurrency", concurrency, 1), seconds("grace", grace), home)
+        return Worker(self._settings, tasks, whole("concurrency", concurrency, 1), home)
 
 
 class AsyncQueen(Tasks):
@@ -127,12 +139,9 @@ class AsyncQueen(Tasks):
         *,
         id: str | int | None = None,
         partition: str | int | None = None,
-        key: str | int | None = None,
         delay: Duration | None = None,
-        priority: int | None = None,
-        depends_on: list[str] | None = None,
     ) -> AsyncJob:
-        """Returns when the job is stored. A repeat with its `id`, or an open job's `key`, returns that job."""
+        """Returns when the job is stored. A repeat with its `id` returns that job."""
         known, payload = self._tasks.get(task := identifier("task", task)), plain(input, "input")
         try:
             parsed = known.parse(payload) if known else payload
@@ -142,25 +151,18 @@ class AsyncQueen(Tasks):
             partition = identifier("the task's partition", known.partition(parsed))
         optional = {
             "partition": None if partition is None else identifier("partition", partition),
-            "key": None if key is None else identifier("key", key),
             "delayMs": None if delay is None else math.ceil(seconds("delay", delay) * 1000),
-            "priority": None if priority is None else whole("priority", priority, 0),
-            "dependsOn": plain(depends_on, "depends_on"),
             "headers": trace_headers() or None,
         }
         job_id = uuid.uuid4().hex if id is None else _job_id(id)
         job = {"queue": task, "group": GROUP, "id": job_id, "payload": payload}
         text = encode(job | {name: value for name, value in optional.items() if value is not None})
         session = self._session
-        if not (created := session.queues.get(task)) or (created.done() and created.exception()):
-            options, is_ordered = (known.options, known.is_ordered) if known else ({}, partition is not None)
-            created = session.queues[task] = session.http.spawn(create(session.http, task, options, is_ordered))
-        if not created.done():
-            await asyncio.wait([created])
-            if created.cancelled():
-                raise QueenError("the client was closed", "closed")
-            created.result()
-        answer = await session.submits.send(text, keyed=key is not None)
+        options, is_ordered = (known.options, known.is_ordered) if known else ({}, partition is not None)
+        await session.share(f"create {task}", lambda: create(session.http, task, options, is_ordered))
+        if not known and partition is None:
+            await session.share(f"check {task}", lambda: refuse_if_ordered(session.http, task), _RECHECK_SECONDS)
+        answer = await session.submits.send(text, keyed=False)
         if "error" in answer:
             raise QueenError(answer["error"], answer["code"], body=answer)
         return AsyncJob(self, answer["id"])
@@ -168,9 +170,9 @@ class AsyncQueen(Tasks):
     def job(self, id: str | int) -> AsyncJob:
         return AsyncJob(self, _job_id(id))
 
-    async def work(self, concurrency: int = 10, *, grace: Duration = 30) -> None:
+    async def work(self, concurrency: int = 10) -> None:
         """Runs the tasks until SIGTERM, SIGINT or its cancellation, and then lets the running jobs finish."""
-        worker = self._start_worker(concurrency, grace, asyncio.get_running_loop())
+        worker = self._start_worker(concurrency, asyncio.get_running_loop())
         with worker.signals():
             ended = asyncio.wrap_future(worker.ended)
             try:
@@ -219,9 +221,9 @@ class AsyncJob:
         """The job's record, with `state`, `attempts` and `progress`."""
         return dict(await self._queen._session.http.call(f"GET /jobs/{self.id}", expect="state"))
 
-    async def cancel(self, *, force: bool = False) -> bool:
+    async def cancel(self) -> bool:
         """False if the job had ended."""
-        route = f"POST /jobs/{self.id}/cancel{'?force=true' if force else ''}"
+        route = f"POST /jobs/{self.id}/cancel"
         return bool((await self._queen._session.http.call(route, keyed=True, expect="cancelled"))["cancelled"])
 
     async def send_event(self, name: str, data: object = None, *, id: str | None = None) -> None:

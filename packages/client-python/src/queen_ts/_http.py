@@ -140,8 +140,8 @@ class Batcher:
         self._items: deque[_Item] = deque()
         self._sender: asyncio.Task[None] | None = None
 
-    async def send(self, text: bytes, keyed: bool, until: float = 0) -> Any:
-        until = until or time.monotonic() + self._http.settings.timeout
+    async def send(self, text: bytes, keyed: bool) -> Any:
+        until = time.monotonic() + self._http.settings.timeout
         self._items.append(item := _Item(text, keyed, until, asyncio.Future()))
         if self._sender is None or self._sender.done():
             self._sender = self._http.spawn(self._run())

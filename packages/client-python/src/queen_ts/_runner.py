@@ -2,14 +2,16 @@
 
 import asyncio
 import contextvars
+import ctypes
 import inspect
 import threading
-from collections.abc import Callable
+import time
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from queue import SimpleQueue
 from typing import Any
 
-from ._errors import NonRetryableError
+from ._errors import NonRetryableError, Stopped
 from ._task import Context, Task, traced
 from ._values import encode, plain
 
@@ -62,7 +64,10 @@ class Attempt:
         self.context = Context(message)
         self.outcome = asyncio.Future[Outcome]()
         self._task, self._message, self._home = task, message, home
+        self.started_at: float | None = None
         self._running: asyncio.Task[None] | None = None
+        self._thread: int | None = None
+        self._thread_lock = threading.Lock()
         if inspect.iscoroutinefunction(task.run) or inspect.iscoroutinefunction(type(task.run).__call__):
             post(home, self._start)
         else:
@@ -71,31 +76,48 @@ class Attempt:
             threads.run(self._call)
 
     def stop(self, reason: str) -> None:
-        """Cancels a coroutine. A thread cannot be ended safely, so it is only told."""
+        """Cancels a coroutine. A thread is only told, because an exception at any line can skip its cleanup."""
         if self.context.stopped is None:
             self.context.stopped = reason
             self.context._stopping.set()
             post(self._home, lambda: self._running and self._running.cancel())
 
+    def interrupt(self) -> None:
+        """The last resort: `Stopped` is raised in the thread as soon as it runs Python code."""
+        with self._thread_lock:
+            if self._thread is not None:
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self._thread), ctypes.py_object(Stopped))
+
     def _invoke(self) -> Any:
         self.context.check()
+        self.started_at = time.monotonic()
         arguments = (self._task.parse(self._message["data"]), self.context)
         return self._task.run(*arguments[: len(self._task.parameters)])
 
     def _call(self) -> None:
         try:
             with traced(self._task.name, self._message):
-                self._end(_encode_result(self._invoke()))
+                try:
+                    self._thread = threading.get_ident()
+                    result = self._invoke()
+                finally:
+                    with self._thread_lock:  # or an interrupt could reach the thread's next job
+                        self._thread = None
+                if inspect.isawaitable(result):  # of an `async def` behind a plain decorator
+                    post(self._home, self._start, result)
+                else:
+                    self._end(_encode_result(result))
         except BaseException as error:
             self._end(error)
 
-    def _start(self) -> None:
-        self._running = asyncio.Task(self._await(), eager_start=True)
+    def _start(self, result: Awaitable[Any] | None = None) -> None:
+        self._running = asyncio.Task(self._await(result), eager_start=True)
 
-    async def _await(self) -> None:
+    async def _await(self, result: Awaitable[Any] | None) -> None:
         try:
             with traced(self._task.name, self._message):
-                self._end(_encode_result(await self._invoke()))
+                self.context.check()
+                self._end(_encode_result(await (self._invoke() if result is None else result)))
         except BaseException as error:
             self._end(error)
 

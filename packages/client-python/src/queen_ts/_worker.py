@@ -23,6 +23,8 @@ from ._waits import Waits
 _TICK = 0.5  # a shorter attempt makes no request of its own
 _FRESH = 0.25  # for so long after its pop, a job starts without asking whether it was cancelled
 _POLL_SECONDS = 20
+_GRACE_SECONDS = 30  # for the code to end by itself after its timeout
+_CLEANUP_SECONDS = 5  # after its interrupt
 _REFUSAL_SECONDS = 60  # a refusal may pass, such as one of a token while keys rotate
 
 
@@ -38,9 +40,9 @@ class _Lease:
 
 class Worker:
     def __init__(
-        self, settings: Settings, tasks: list[Task], concurrency: int, grace: float, home: asyncio.AbstractEventLoop
+        self, settings: Settings, tasks: list[Task], concurrency: int, home: asyncio.AbstractEventLoop
     ) -> None:
-        self._tasks, self._concurrency, self._grace, self._home = tasks, concurrency, grace, home
+        self._tasks, self._concurrency, self._home = tasks, concurrency, home
         self._http, self._threads = Http(settings), Threads()
         self._waits = Waits(self._http)
         envelope = b'{"consumerGroup":"%s","acknowledgments":[%%s]}' % GROUP.encode()
@@ -208,11 +210,16 @@ class Worker:
         )
         helpers: list[asyncio.Task[None]] = []
         try:
-            if (await asyncio.wait([attempt.outcome], timeout=task.timeout))[0]:
+            await asyncio.wait([attempt.outcome], timeout=task.timeout)
+            if task.timeout and attempt.started_at and not attempt.outcome.done():  # it may have started late
+                await asyncio.wait([attempt.outcome], timeout=attempt.started_at + task.timeout - time.monotonic())
+            if attempt.outcome.done():
                 return attempt.outcome.result()
             attempt.stop("timeout")
             # The lease is kept, so that no retry runs beside code that is about to end.
-            await asyncio.wait([attempt.outcome], timeout=self._grace)
+            if not (await asyncio.wait([attempt.outcome], timeout=_GRACE_SECONDS))[0]:
+                attempt.interrupt()
+                await asyncio.wait([attempt.outcome], timeout=_CLEANUP_SECONDS)
             return TimeoutError(f"the attempt has passed its timeout of {task.timeout:g} s")
         finally:
             watch.cancel()
@@ -255,6 +262,8 @@ class Worker:
                 outcome = NonRetryableError(f"the result cannot be stored: {error}", error.code)
         if context.stopped == "lease_lost":
             log.warning("the job %s of %r was stopped, because its lease is lost", context.id, task.name)
+            return await self._ack(message, {"status": "retry"})
+        if attempt.started_at is None:  # other code has blocked its event loop
             return await self._ack(message, {"status": "retry"})
         if isinstance(outcome, PauseKeyError):
             delay_ms = math.ceil(outcome.seconds * 1000)
