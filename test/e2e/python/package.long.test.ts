@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { usesPython } from '../../support/python.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -22,6 +22,14 @@ print(queen._tasks["a"].parse(1), (importlib.resources.files(queen_ts) / "py.typ
 const run = (program, args, cwd) => promisify(execFile)(program, args, { cwd });
 
 describe.runIf(usesPython())('the Python package', () => {
+  // Installing pip takes seconds, so one copy serves each empty environment.
+  let tools;
+  beforeAll(async () => {
+    tools = mkdtempSync(join(tmpdir(), 'queen-ts-pip-'));
+    await run('python3', ['-m', 'venv', tools], tools);
+    return () => rmSync(tools, { recursive: true });
+  }, 120_000);
+
   test('outlives restarts, lost leases and the loss of a leader', async () => {
     const { stdout } = await run('python3', ['-m', 'pytest', '-m', 'slow'], PACKAGE).catch(
       (it) => it,
@@ -32,14 +40,15 @@ describe.runIf(usesPython())('the Python package', () => {
   test.for(['folder', 'wheel', 'git URL'])('installs from its %s', async (source) => {
     const cwd = mkdtempSync(join(tmpdir(), 'queen-ts-pip-'));
     onTestFinished(() => rmSync(cwd, { recursive: true }));
-    await run('python3', ['-m', 'venv', 'env'], cwd);
-    if (source === 'wheel') await run('env/bin/pip', ['wheel', '--no-deps', PACKAGE], cwd);
+    await run('python3', ['-m', 'venv', '--without-pip', 'env'], cwd);
+    const pip = (...args) => run(join(tools, 'bin/pip'), ['--python', 'env', ...args], cwd);
+    if (source === 'wheel') await pip('wheel', '--no-deps', PACKAGE);
     const sources = {
       folder: PACKAGE,
       wheel: globSync('*.whl', { cwd })[0],
       'git URL': `git+${pathToFileURL(ROOT).href}#subdirectory=packages/client-python`,
     };
-    await run('env/bin/pip', ['install', sources[source]], cwd);
+    await pip('install', '--no-compile', sources[source]);
     expect((await run('env/bin/python', ['-c', PROBE], cwd)).stdout).toBe('1 True\n');
   });
 });
