@@ -42,8 +42,7 @@ export const orderTasks = (shop: Shop) => [
       }
       return await step.call('ship', ship, order);
     } catch (error) {
-      const refund = () => step.run('refund', (context) => shop.refund(order, context));
-      await refund().catch(refund); // a cancellation rejects one step, which may be this one
+      await step.run('refund', (context) => shop.refund(order, context), { cancellable: false });
       throw error;
     }
   }),

@@ -80,6 +80,7 @@ export type { HistoryItem } from './features/tasks/timeline.ts';
 export type {
   Contract,
   RetryOptions,
+  StepOptions,
   StepContext,
   Steps,
   Stored,

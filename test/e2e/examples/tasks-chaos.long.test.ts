@@ -188,7 +188,7 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
   expect(crashes).toEqual([]);
   expect(Math.min(killedAtMs.size, leaderKills)).toBeGreaterThan(0);
 
-  // Each order has shipped or is paid back. A cancellation after the shipment finds no step to reject.
+  // Each order has shipped or is paid back. One whose shipment has outrun its cancellation is completed.
   const ends = { completed: 0, refused: 0, cancelled: 0, cancelledAfterShipping: 0, refunded: 0 };
   const bySubject = Map.groupBy(calls, ({ subject }) => subject);
   for (const { order, isApproved } of plans.flat()) {
@@ -204,16 +204,16 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
     const hasShipped = history.some((it) => it.name === 'ship' && it.state === 'completed');
     const isRefused = cents > 900 && !isApproved;
     const isRefunded = keysOf('refund').size > 0;
-    if (cancelled.has(id))
+    if (cancelled.has(id) && !hasShipped)
       expect(state, about).toMatch(isRefused ? /cancelled|failed/ : /cancelled/);
     else if (isRefused) expect(state, about).toBe('failed');
     else expect([state, result], about).toEqual(['completed', expect.stringMatching(/^<\d+>$/)]);
     if (isRefused) expect(keysOf('ship').size, about).toBe(0);
     if (hasShipped) expect([keysOf('charge').size, keysOf('ship').size], about).toEqual([1, 1]);
     if (own.length > 0) expect(isRefunded, about).toBe(!hasShipped);
-    if (state === 'completed') expect(hasShipped, about).toBe(true);
-    const cause = hasShipped ? 'cancelledAfterShipping' : 'cancelled';
-    ends[state === 'completed' ? state : state === 'failed' ? 'refused' : cause] += 1;
+    expect(state === 'completed', about).toBe(hasShipped);
+    ends[state === 'failed' ? 'refused' : state] += 1;
+    ends.cancelledAfterShipping += Number(hasShipped && cancelled.has(id));
     ends.refunded += Number(isRefunded);
   }
 

@@ -2,6 +2,7 @@
 
 import { task } from '@queen-ts/client';
 import { describe, expect, test } from 'vitest';
+import { untilAborted } from '../sdk/job-scene.ts';
 import { start, stateOf } from './sdk-scene.ts';
 
 describe.each([
@@ -39,5 +40,55 @@ describe.each([
     const calls = [];
     await cancelAfterCrash((input) => calls.push(input), 0);
     expect(calls).toEqual([]);
+  });
+});
+
+describe('a cancellation that comes late', () => {
+  test.each([
+    ['a result', 'shipped', 'shipped'],
+    ['a large result', 'x'.repeat(60_000), 'x'.repeat(60_000)],
+    ['no result', undefined, null],
+  ])('completes a job whose last step outruns it, with %s', async (_name, value, result) => {
+    const { queen, clock } = await start();
+    const flow = task('flow', {
+      async run(_, { step }) {
+        await Promise.race([step.sleep('loses', '1d'), step.run('wins', () => 1)]);
+        return step.run('ship', ({ signal }) => untilAborted(signal).catch(() => value));
+      },
+    });
+    void queen.work(flow);
+    const job = await queen.submit(flow, null);
+    await clock.advance(1);
+    await job.cancel();
+    await clock.advance(5000);
+    expect(await stateOf(job)).toBe('completed');
+    expect(await job.result()).toBe(result);
+  });
+
+  test.each(['waits for its retry', 'is running'])('spares a compensation that %s', async (how) => {
+    const { queen, clock } = await start();
+    const gate = Promise.withResolvers<void>();
+    const refunds: boolean[] = [];
+    const flow = task('flow', {
+      async run(_, { step }) {
+        await step.run('charge', () => 1);
+        const refund = async ({ attempt, signal }) => {
+          if (how === 'is running') await gate.promise;
+          if (attempt === 1) throw new Error('the bank is down');
+          refunds.push(signal.aborted);
+        };
+        await step.run('refund', refund, { cancellable: false, backoff: ['10s'] });
+        await step.sleep('rest', '1d');
+      },
+    });
+    void queen.work(flow);
+    const job = await queen.submit(flow, null);
+    await clock.advance(1);
+    await job.cancel();
+    await clock.advance(3000);
+    gate.resolve();
+    await clock.advance(60_000);
+    expect(refunds).toEqual([false]);
+    expect(await stateOf(job)).toBe('cancelled');
   });
 });

@@ -120,7 +120,7 @@ describe.for(['ordered', 'pop'])('in %s mode', (mode) => {
     await s.post('/jobs/a/cancel');
     await s.write(second, 3, [call('refund')], SUSPEND);
     await s.finish({ refund: 'done' });
-    await s.ack(await s.next(), { result: 1 });
+    await s.ack(await s.next());
     expect(await s.states('a k refund')).toBe('cancelled cancelled completed');
     expect(kinds(await s.history())).toBe('call cancel child call child');
     await s.submit('b');
@@ -148,7 +148,7 @@ describe.for(['ordered', 'pop'])('in %s mode', (mode) => {
     await s.clock.advance(10_000);
     await s.until('a b', 'waiting cancelled');
     expect((await s.history()).entries[1].code).toBe('job_deadline');
-    await s.ack(await s.next(), { result: 1 });
+    await s.ack(await s.next());
     for (const id of 'ab')
       expect(await s.job(id)).toMatchObject({ state: 'cancelled', deadlinePassed: true });
     await s.clock.advance(102_000);

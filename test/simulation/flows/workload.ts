@@ -36,6 +36,7 @@ export const FLOW_EVENTS = [
   'flowZombieStopped',
   'flowEventRepeated',
   'flowCompensated',
+  'flowOutranCancellation',
   'flowOverdue',
   'flowChildReopened',
   'flowErased',
@@ -171,7 +172,9 @@ export class FlowWorkload implements Workload {
     if (entries !== undefined) flow.delivered(step, entries, suspension);
     while (entries !== undefined && !(mayFail && dice.chance(0.05))) {
       let move = nextMove(flow.id, this.#programs.get(flow.id)!, entries);
-      if (typeof move === 'string') return yield* this.#ack(delivery, move);
+      const isTold = entries.some(({ kind }) => kind === 'cancel');
+      if (move === 'completed' && mayFail && dice.chance(0.1)) yield* this.#cancel(flow);
+      if (typeof move === 'string') return yield* this.#ack(delivery, move, isTold);
       if (move.entries.length > 0 && dice.chance(0.3)) move = { entries: move.entries };
       let result = yield* this.#write(delivery, entries.length, move);
       if (result === undefined || (mayFail && dice.chance(0.1)))
@@ -266,13 +269,20 @@ export class FlowWorkload implements Workload {
     return status;
   }
 
-  *#ack(delivery: Delivery, status: 'completed' | 'dlq' | 'retry'): Script<boolean> {
+  *#ack(
+    delivery: Delivery,
+    status: 'completed' | 'dlq' | 'retry',
+    isTold = false,
+  ): Script<boolean> {
     const { flow, partition, transactionId: id, leaseId: lease, receipt } = delivery;
     const hashKey = this.#host.hashKey();
     const command = receipt
       ? settleCommand([{ receipt, status }], GROUP)
       : ackCommand([{ partition, id, status, lease }], { group: GROUP, hashKey });
-    const reports = [status === 'completed' ? { result: `"${resultOf(flow.id)}"` } : null];
+    // A worker that has seen the cancellation has undone its work.
+    const isDone = status === 'completed' && !isTold;
+    flow.hasResult ||= isDone;
+    const reports = [isDone ? { result: `"${resultOf(flow.id)}"` } : null];
     yield* submit({
       ...command,
       reports,
@@ -376,8 +386,9 @@ export class FlowWorkload implements Workload {
       const { job, deadlinePassed } = views.get(flow.id) ?? {};
       if (!isOpenState(job?.state)) this.#open.delete(flow);
       const isTold = flow.entries.some(({ kind }) => kind === 'cancel');
-      if (job?.state === 'completed' && (cancelled.has(flow) || isTold))
-        this.#host.violate(ENDS, `job ${flow.id} has completed after its cancellation`);
+      if (job?.state === 'completed' && (cancelled.has(flow) || isTold) && !flow.hasResult)
+        this.#host.violate(ENDS, `job ${flow.id} has completed after its compensation`);
+      if (job?.state === 'completed' && isTold) this.#host.count('flowOutranCancellation');
       if (job?.state === 'completed') this.#host.count('flowCompleted');
       if (job?.state === 'cancelled' && isTold) this.#host.count('flowCompensated');
       if (deadlinePassed) this.#host.count('flowOverdue');

@@ -34,6 +34,8 @@ export interface Draft {
   readonly of?: StepKind;
   /** The error is the job's cancellation. */
   readonly cancelled?: true;
+  /** The step's retry outlasts a cancellation. */
+  readonly cancellable?: false;
   /** The error has asked for a later attempt, so it uses up no retry. */
   readonly postponed?: true;
   readonly steps?: readonly string[];
@@ -205,7 +207,9 @@ export class History {
     const message =
       code === 'job_deadline' ? 'the job has passed its deadline' : 'the job was cancelled';
     const error = { name: 'StepError', message, code };
-    const rejected = [...this.steps.values()].filter(({ state }) => state === 'waiting');
+    const rejected = [...this.steps.values()].filter(
+      (it) => it.state === 'waiting' && it.entry.cancellable !== false,
+    );
     const cancellation = { error, rejected, lastCompleted: this.#lastCompleted };
     this.cancellation = cancellation;
     for (const record of rejected) {

@@ -44,6 +44,7 @@ export class Step {
   readonly kind: StepKind;
   /** Begins an attempt, which leads to {@link Replay.write}. */
   readonly start: (step: Step) => void;
+  readonly isCancellable: boolean;
   readonly outcome = Promise.withResolvers<unknown>();
   record: StepRecord | undefined;
   /** It fails the step, unless an attempt that is running succeeds. */
@@ -52,7 +53,8 @@ export class Step {
   draft: Draft | undefined;
   text = '';
 
-  constructor(name: string, kind: StepKind, start: Step['start']) {
+  constructor(name: string, kind: StepKind, start: Step['start'], isCancellable: boolean) {
+    this.isCancellable = isCancellable;
     this.name = name;
     this.kind = kind;
     this.start = start;
@@ -86,8 +88,8 @@ export class Replay implements HistoryListener {
   }
 
   /** Throws if the history has a step of another kind under this name. */
-  ask(kind: StepKind, given: string, start: Step['start']): Step {
-    const step = new Step(this.#uniqueName(given), kind, start);
+  ask(kind: StepKind, given: string, start: Step['start'], isCancellable = true): Step {
+    const step = new Step(this.#uniqueName(given), kind, start, isCancellable);
     const record = this.history.steps.get(step.name);
     this.open.set(step.name, step);
     if (record !== undefined && record.kind !== kind)
@@ -100,7 +102,7 @@ export class Replay implements HistoryListener {
       this.#latest = [];
     }
     const { cancellation } = this.history;
-    if (cancellation !== undefined && this.#rejects(cancellation, kind))
+    if (cancellation !== undefined && isCancellable && this.#rejects(cancellation, kind))
       step.cancellation = cancellation;
     if (record === undefined) this.due.add(step);
     else this.onStep(record);
@@ -159,6 +161,18 @@ export class Replay implements HistoryListener {
     return kind === 'call' || (delayMs ?? 0) > 0;
   }
 
+  /**
+   * What to send for the code's result. The broker completes a cancelled job that has one, so a job whose steps have all
+   * run always has one, and a job that was interrupted has none.
+   */
+  reported(result: unknown): unknown {
+    const { steps, cancellation } = this.history;
+    if (steps.size === 0) return cancellation === undefined ? result : undefined;
+    const isInterrupted =
+      (this.#latest.at(-1)?.record!.cancellation ?? this.#answered) !== undefined;
+    return isInterrupted ? undefined : (result ?? null);
+  }
+
   /** What an error that has ended the code says about the steps. */
   blame(error: unknown): {
     isCancellation: boolean;
@@ -202,6 +216,7 @@ export class Replay implements HistoryListener {
 
   onCancel(cancellation: Cancellation): void {
     for (const step of this.open.values()) {
+      if (!step.isCancellable) continue;
       const { draft } = step;
       step.cancellation = cancellation;
       if (draft !== undefined && (draft.kind !== 'run' || draft.delayMs !== undefined))

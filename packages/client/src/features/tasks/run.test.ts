@@ -358,9 +358,11 @@ test('a cancellation that only the loser of a race has got still reaches the cod
     async (_, { step }) => {
       await Promise.race([step.sleep('long', 1000), step.run('quick', () => 1)]);
       await step.run('running', () => job.append({ kind: 'cancel', code: 'job_cancelled' }));
-      return step.run('next', () => 'ran').catch(({ code }) => code);
+      return (seen = await step.run('next', () => 'ran').catch(({ code }) => code));
     };
-  expect(await play(job, code)).toEqual({ result: 'job_cancelled' });
+  let seen;
+  expect(await play(job, code)).toEqual({ result: undefined });
+  expect(seen).toBe('job_cancelled');
 });
 
 test('a worker that has kept its run reads each entry once', async () => {

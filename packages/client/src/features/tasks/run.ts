@@ -88,12 +88,12 @@ export class Run implements StepHost, AttemptListener {
     return promise;
   }
 
-  ask(kind: StepKind, name: string, start: Step['start']): Step | undefined {
+  ask(kind: StepKind, name: string, start: Step['start'], isCancellable = true): Step | undefined {
     if (this.#outcome !== undefined) return undefined;
     this.#hasMoved = true;
     this.#settle();
     try {
-      const step = this.replay.ask(kind, name, start);
+      const step = this.replay.ask(kind, name, start, isCancellable);
       if (this.port !== undefined && this.port.job.key === undefined)
         throw new Error(
           `the step "${name}" needs a job, and this is a plain message: send it with queen.submit()`,
@@ -314,7 +314,7 @@ export class Run implements StepHost, AttemptListener {
   #onCancel(cancellation: Cancellation | undefined): void {
     if (cancellation === undefined) return;
     const reason = new StepError(cancellation.error);
-    for (const attempt of this.#running) attempt.abort(reason);
+    for (const attempt of this.#running) StepAttempt.cancel(attempt, reason);
     this.#abort(reason);
   }
 
@@ -339,7 +339,7 @@ export class Run implements StepHost, AttemptListener {
     const halt = this.#halt;
     // After a lost lease, the broker may still accept the result.
     if (outcome && 'result' in outcome && (halt === undefined || halt.error === GIVE_BACK))
-      return this.#detach().resolve(outcome.result);
+      return this.#detach().resolve(this.replay.reported(outcome.result));
     if (halt !== undefined) return this.#detach().reject(taskFailure(halt.error));
     const { error } = outcome as { error: unknown };
     const { status } = ackOf(error);

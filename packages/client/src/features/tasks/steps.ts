@@ -22,10 +22,12 @@ import type { Draft, StepFailure, StepKind } from './history.ts';
 import type { Port, Runtime } from './port.ts';
 import { StepError } from './replay.ts';
 import type { Replay, Step } from './replay.ts';
-import type { Duration, RetryOptions, StepContext, TaskEvent, TaskSubmitOptions } from './types.ts';
+import type { Duration, StepContext, StepOptions, TaskEvent, TaskSubmitOptions } from './types.ts';
 
 /** Of the message and the stack of a stored error. */
 const TEXT_LENGTH_MAX = 2048;
+
+const STEP_OPTIONS = [...RETRY_OPTIONS, 'cancellable'];
 
 type StepFunction = (context: StepContext) => unknown;
 
@@ -38,7 +40,12 @@ export interface StepHost {
   /** Defined whenever a step starts. */
   readonly port: Port | undefined;
   /** Undefined if the run cannot go on. */
-  ask(kind: StepKind, name: string, start: Step['start']): Step | undefined;
+  ask(
+    kind: StepKind,
+    name: string,
+    start: Step['start'],
+    isCancellable?: boolean,
+  ): Step | undefined;
   begin(attempt: StepAttempt): void;
   end(attempt: StepAttempt): void;
 }
@@ -61,6 +68,11 @@ export class StepAttempt implements StepContext {
   static callOff(attempt: StepAttempt, reason: Error): void {
     attempt.#isCalledOff = true;
     attempt.abort(reason);
+  }
+
+  /** The job was cancelled. */
+  static cancel(attempt: StepAttempt, reason: Error): void {
+    if (attempt.#step.isCancellable) attempt.abort(reason);
   }
 
   static isCalledOff(attempt: StepAttempt): boolean {
@@ -90,14 +102,18 @@ export class StepMethods {
     this.#host = host;
   }
 
-  run(name: string, fn: StepFunction, options?: RetryOptions): Promise<unknown> {
+  run(name: string, fn: StepFunction, options?: StepOptions): Promise<unknown> {
     try {
       if (typeof fn !== 'function')
         throw invalidArgument('pass a function, such as () => charge(order), and not its result');
-      if (options !== undefined) checkOptions('step.run()', options, RETRY_OPTIONS);
+      if (options !== undefined) checkOptions('step.run()', options, STEP_OPTIONS);
+      const { cancellable = true } = options ?? {};
+      if (typeof cancellable !== 'boolean')
+        throw invalidArgument('cancellable must be true or false');
       const { policy } = this.#host.definition;
       const retries = options === undefined ? policy : readRetries(options, policy);
-      return promiseOf(this.#ask('run', name, (step) => void this.#attempt(step, fn, retries)));
+      const start = (step: Step): void => void this.#attempt(step, fn, retries);
+      return promiseOf(this.#ask('run', name, start, cancellable));
     } catch (error) {
       return refuse(name, error);
     }
@@ -156,10 +172,15 @@ export class StepMethods {
     }
   }
 
-  #ask(kind: StepKind, name: string, start: Step['start']): Step | undefined {
+  #ask(
+    kind: StepKind,
+    name: string,
+    start: Step['start'],
+    isCancellable?: boolean,
+  ): Step | undefined {
     if (this.#host.runtime.scope.getStore() === this.#inside)
       throw invalidArgument('it is inside another step: move it out, or call a task that has it');
-    return this.#host.ask(kind, readName('a step', name), start);
+    return this.#host.ask(kind, readName('a step', name), start, isCancellable);
   }
 
   async #attempt(step: Step, fn: StepFunction, retries: Retries): Promise<void> {
@@ -184,7 +205,11 @@ export class StepMethods {
       const durationMs = Math.round(runtime.limits.now() - startMs);
       if (!StepAttempt.isCalledOff(attempt)) {
         if (step.cancellation === undefined) await port.report(name, error);
-        replay.write(step, { ...draftOfFailure(step, error, retries), durationMs });
+        replay.write(step, {
+          ...draftOfFailure(step, error, retries),
+          durationMs,
+          ...(!step.isCancellable && { cancellable: false }),
+        });
       }
     }
     host.end(attempt);

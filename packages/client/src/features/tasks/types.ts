@@ -133,13 +133,19 @@ export interface StepContext {
   readonly signal: AbortSignal;
 }
 
+/** Options of `step.run()`. */
+export interface StepOptions extends RetryOptions {
+  /** With `false`, a cancellation or the deadline neither aborts nor rejects the step. Use it for a compensation. */
+  readonly cancellable?: boolean | undefined;
+}
+
 /** Each step is known by its name, and a repeated name by its count. One that fails rejects with a `StepError`. */
 export interface Steps {
   /** Calls `fn` in this worker, and stores its result before the code goes on. The options replace those of the task. */
   run<Result>(
     name: string,
     fn: (context: StepContext) => Result | PromiseLike<Result>,
-    options?: RetryOptions,
+    options?: StepOptions,
   ): Promise<Stored<Result>>;
   /** Submits a child, and gives its result. Without a `priority`, it has that of this job. */
   call<Input, Output>(

@@ -27,6 +27,7 @@ import { lacksKeyFor } from './records/secrets.ts';
 import { isInLease } from './sweep.ts';
 import {
   completionOf,
+  endsCancelled,
   hasArchive,
   lacksResult,
   storeProgress,
@@ -90,7 +91,7 @@ export function planChangeJob(
   const refusal = lacksKeyFor(state, job) ? LEADER_LACKS_KEY : refuseResults(context, [command]);
   if (refusal !== undefined) return refusal;
   let changed: Job;
-  if (action === 'complete' && isCancelling(job)) changed = cancelJob(context, job);
+  if (action === 'complete' && endsCancelled(job, command)) changed = cancelJob(context, job);
   else if (action === 'complete') {
     const change = completionOf(context, job, command);
     const isLost = change.error !== undefined;

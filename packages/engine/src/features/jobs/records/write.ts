@@ -331,6 +331,11 @@ export function lacksResult(job: Job): boolean {
   return job.state === 'completed' && hasFlag(job, JOB_FLAG.BARE);
 }
 
+/** A result says that the code has outrun the job's cancellation, and has undone nothing. */
+export function endsCancelled(job: Job, report: JobReport | null | undefined): boolean {
+  return isCancelling(job) && report?.result === undefined;
+}
+
 /** Completes a job by its ack, unless its result is announced. Any other report is its worker's last. */
 export function completeJob(
   context: PlanContext,
@@ -338,7 +343,7 @@ export function completeJob(
   report?: JobReport | null,
   acked?: Acked,
 ): void {
-  if (isCancelling(job)) return void storeCancelled(context, job);
+  if (endsCancelled(job, report)) return void storeCancelled(context, job);
   const change = completionOf(context, job, report);
   if (change.result !== undefined) return void updateJob(context, job, change);
   const isKvWorker = hasFlag(job, JOB_FLAG.KV_WORKER);
