@@ -168,7 +168,7 @@ export class FlowWorkload implements Workload {
     if (delivery === undefined) return false;
     const { flow, step } = delivery;
     const { suspension } = flow;
-    let entries = yield* this.#history(flow, 'leader');
+    let entries = yield* this.#replay(flow, mayFail);
     if (entries !== undefined) flow.delivered(step, entries, suspension);
     while (entries !== undefined && !(mayFail && dice.chance(0.05))) {
       let move = nextMove(flow.id, this.#programs.get(flow.id)!, entries);
@@ -182,10 +182,18 @@ export class FlowWorkload implements Workload {
       if (result === 'suspended' || result === 'job_not_held') return true;
       if (result === 'state_full') return yield* this.#ack(delivery, 'retry');
       if (result !== 'stored' && result !== 'behind') break;
-      entries = yield* this.#history(flow, 'leader');
+      entries = yield* this.#replay(flow, mayFail);
     }
     this.#abandoned.set(flow, delivery);
     return true;
+  }
+
+  /** A read may go to a node that cannot serve it. If each of those cost a lease, the last flows would end too late. */
+  *#replay(flow: Flow, mayFail: boolean): Script<Entry[] | undefined> {
+    let entries: Entry[] | undefined;
+    for (let left = mayFail ? 1 : 8; left > 0 && entries === undefined; left -= 1)
+      entries = yield* this.#history(flow, 'leader');
+    return entries;
   }
 
   *#pop(queue: string): Script<Delivery | undefined> {
