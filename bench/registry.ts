@@ -17,6 +17,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   entity: () => import('./benchmarks/entity.ts'),
   ephemeral: () => import('./benchmarks/ephemeral.ts'),
   failover: () => import('./benchmarks/failover.ts'),
+  features: () => import('./benchmarks/features.ts'),
   feed: () => import('./benchmarks/feed.ts'),
   gate: () => import('./benchmarks/gate.ts'),
   hot: () => import('./benchmarks/hot.ts'),

@@ -2,6 +2,8 @@
 
 import { fetchTransport } from '../http/fetch-transport.ts';
 import { HttpClient } from '../http/http-client.ts';
+import { JoiningTransport } from '../http/joining-transport.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 import { OptionalForm } from '../http/optional-form.ts';
 import type { Platform } from '../platform/platform.ts';
 import { createLog } from './log.ts';
@@ -28,10 +30,13 @@ export function createConnection(settings: Settings, platform: Platform): Connec
     settings.openTelemetry === null
       ? undefined
       : new Telemetry(settings.openTelemetry, settings.untracedQueues);
-  const transport =
+  const plain =
     settings.fetch === undefined
       ? platform.createTransport(settings)
       : fetchTransport(settings.fetch, settings);
+  const transport = ISOLATES_REQUESTS
+    ? plain
+    : new JoiningTransport(plain, platform, new OptionalForm(settings.timers));
   return {
     settings,
     // A `fetch` that needs no I/O would never let the event loop turn.

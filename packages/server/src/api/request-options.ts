@@ -79,6 +79,8 @@ export function requestIds(
 }
 
 function keyOf(exchange: Exchange): string | undefined {
+  const call = exchange.env?.call;
+  if (call !== undefined) return call.key;
   const key = requestHeader(exchange, HEADER);
   const { incoming } = socketSides(exchange) ?? {};
   // Node joins repeated headers: taken as one key, two requests could share it without meaning to.

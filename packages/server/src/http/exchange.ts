@@ -14,6 +14,17 @@ export interface EdgeBindings {
   readonly waits?: LongWaits;
   /** The connections of the server that received it. */
   readonly connections?: Connections;
+  /** Set if the exchange is one of several calls in a request. */
+  readonly call?: JoinedCall;
+}
+
+/** What a joined call does not share with its request. */
+export interface JoinedCall {
+  /** Its `Idempotency-Key`. */
+  readonly key: string | undefined;
+  readonly body: Uint8Array;
+  /** How many calls the request has. */
+  readonly count: number;
 }
 
 /** Environment type of the Hono app. */

@@ -38,6 +38,8 @@ export interface RouteFacts extends Operation {
   readonly input?: InputRules;
   /** The handler takes room in `edge.responses` itself: before it renders, or after its exchange has slept. */
   readonly countsOwnResponse?: true;
+  /** One request may hold several calls. */
+  readonly takesJoinedCalls?: true;
   /** It returns pages, though it is a `POST` that needs more than `read-only`. */
   readonly returnsPages?: true;
   /** Also served while the node waits for its cluster: it needs neither a leader nor current state. */

@@ -61,7 +61,7 @@ export async function startStream(
     throw invalidArgument('a window needs reduce() or aggregate() after it');
   }
   const { consumers } = source;
-  const popSettings = popSettingsOf(source, options);
+  const popSettings = popSettingsOf(source, pipeline, options);
   const { structuredLogs } = consumers.connection.settings;
   const log = logger ? createLog(logger, structuredLogs) : consumers.connection.log;
   const numbers = numberReaderOf(consumers.connection, options, log);
@@ -113,9 +113,12 @@ export async function startStream(
 
 function popSettingsOf(
   { settings }: Source,
+  { sink }: Pipeline,
   options: StreamRunOptions,
 ): PopSettings & { group: string } {
-  const { batchSize = 200, maxPartitions = 4, maxWaitMillis = 1000 } = options;
+  const { batchSize = 200, maxWaitMillis = 1000 } = options;
+  // What `foreach` calls may not bear hundreds of calls at once.
+  const { maxPartitions = sink?.kind === 'foreach' ? 4 : batchSize } = options;
   const mode = options.subscriptionMode ?? settings.subscriptionMode;
   const from = options.subscriptionFrom ?? settings.subscriptionFrom;
   return {

@@ -91,7 +91,7 @@ export interface StreamRunOptions {
   readonly bearerToken?: string | null | undefined;
   /** Most messages of one pop. Default: 200. */
   readonly batchSize?: number | undefined;
-  /** Most partitions of one pop. They are processed concurrently. Default: 4. */
+  /** Most partitions of one pop. They are processed concurrently. Default: `batchSize`, or 4 with `foreach`. */
   readonly maxPartitions?: number | undefined;
   /** How long an empty pop waits. Default: 1,000. */
   readonly maxWaitMillis?: number | undefined;

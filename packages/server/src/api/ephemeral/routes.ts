@@ -90,6 +90,7 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
   route({
     on: 'POST /api/v1/ephemeral/push',
     id: 'ephemeralPush',
+    takesJoinedCalls: true,
     ...ON_OWNER,
     role: 'write-only',
     input: {
@@ -176,6 +177,7 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
   route({
     on: 'POST /api/v1/ephemeral/ack',
     id: 'ephemeralAck',
+    takesJoinedCalls: true,
     ...ON_OWNER,
     role: 'read-write',
     input: { reviewsBodyOnDemand: true },

@@ -82,7 +82,7 @@ export function throwIfRefused(outcome: Outcome): void {
 /** A call that writes nothing ignores `Idempotency-Key`. */
 async function submit(edge: Edge, write: Write, ops: readonly KvOp[]): Promise<Results> {
   guardProtectedRow(write.exchange, ops);
-  const room = takeReadRoom(edge, ops);
+  const room = takeReadRoom(edge, write.exchange, ops);
   if (room !== undefined) await room;
   const timeoutMs = edge.config.statementTimeoutMs;
   const outcome = await (ops.some(isKvWrite)

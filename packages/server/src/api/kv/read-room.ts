@@ -4,18 +4,22 @@ import { completed, readKvRows } from '@queen-ts/engine';
 import type { EngineView, Read } from '@queen-ts/engine';
 import type { KvOp } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
-import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
+import type { Exchange } from '../../http/exchange.ts';
 import { readState } from '../control.ts';
-import { bytesMaxOf, isUnconditional, ROW_BYTES } from './read-size.ts';
+import { bytesMaxOf, isSmallRead, isUnconditional, ROW_BYTES } from './read-size.ts';
 import type { KvRead } from './read-size.ts';
 
 /** Takes the most that the call can return. If that is not free, it waits for the size in this node's state. */
-export function takeReadRoom(edge: Edge, ops: readonly KvOp[]): Promise<void> | undefined {
+export function takeReadRoom(
+  edge: Edge,
+  exchange: Exchange,
+  ops: readonly KvOp[],
+): Promise<void> | undefined {
   const { room } = edge;
   if (room === undefined) return undefined;
   const reads = ops.flatMap(readsOf);
   const bytesMax = bytesMaxOf(reads);
-  if (bytesMax <= SMALL_BYTES_MAX || room.takeIfFree(bytesMax)) return undefined;
+  if (isSmallRead(exchange, bytesMax) || room.takeIfFree(bytesMax)) return undefined;
   return readState(edge, (view) => measure(view, reads)).then((bytes) => room.reserve(bytes));
 }
 

@@ -1,5 +1,7 @@
 // The most that the reads of a KV call can return. Worker threads load this, so it does not import the engine.
 
+import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
+import type { Exchange } from '../../http/exchange.ts';
 import { KV_LIMITS } from '@queen-ts/protocol';
 import type { KvConditionalOp, KvOp } from '@queen-ts/protocol';
 
@@ -24,4 +26,9 @@ export function bytesMaxOf(reads: readonly KvRead[]): number {
   }
   const listedBytes = Math.min(listed * valueBytes, readBytes + valueBytes);
   return gets * valueBytes + listedBytes + (gets + listed) * (ROW_BYTES + keyBytes);
+}
+
+/** Whether a read needs no room. Joined calls share what one request may read without. */
+export function isSmallRead(exchange: Exchange, bytes: number): boolean {
+  return bytes * (exchange.env?.call?.count ?? 1) <= SMALL_BYTES_MAX;
 }

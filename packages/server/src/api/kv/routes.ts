@@ -73,6 +73,7 @@ export const KV_API = feature({ section: 'KV', scope: 'tenant', schemas }, [
   route({
     on: 'POST /api/v1/kv',
     id: 'kvCall',
+    takesJoinedCalls: true,
     role: 'read-write',
     returnsPages: true,
     openTo: 'clients',

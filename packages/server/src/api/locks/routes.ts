@@ -15,6 +15,7 @@ export const LOCKS_API = feature({ section: 'Locks', scope: 'tenant', schemas },
   route({
     on: 'POST /api/v1/locks',
     id: 'locks',
+    takesJoinedCalls: true,
     role: 'read-write',
     input: { reviewsBodyOnDemand: true },
     summary: 'Acquires, renews, releases and shows locks and semaphores.',

@@ -5,6 +5,7 @@ import type { Hono } from 'hono';
 import type { Edge, HotEdge } from '../../edge.ts';
 import type { EdgeEnv } from '../../http/exchange.ts';
 import { checkedHandler } from './checked-handler.ts';
+import { joinable } from './joined-calls.ts';
 import { pathSegment, rawSegment } from '../../http/request/target.ts';
 import type { AccessControl } from '../../security/auth/access-control.ts';
 import { principalOf, setPrincipal } from '../../http/request/principal.ts';
@@ -25,7 +26,8 @@ export function bindHotRoutes(records: readonly HotRouteRecord[], edge: HotEdge)
 }
 
 function checkedRoute(record: RouteRecord, edge: HotEdge, scoped: Handler): Route {
-  const handler = withinShares(record, edge, checkedHandler(record, edge, scoped));
+  const single = withinShares(record, edge, checkedHandler(record, edge, scoped));
+  const handler = record.takesJoinedCalls === true ? joinable(edge, single) : single;
   const isTrusted = edge.config.trustsTenantHeader === true;
   if (!isTrusted && record.role === 'public') return routeOf(record, handler);
   return routeOf(record, (exchange) => {

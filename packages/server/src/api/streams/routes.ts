@@ -129,6 +129,7 @@ export const STREAMS_API = feature({ section: 'Streams', scope: 'tenant', schema
     ...STREAMS,
     on: 'POST /streams/v1/state/get',
     id: 'getStreamState',
+    takesJoinedCalls: true,
     role: 'read-only',
     summary: 'Reads the state of a query in one partition.',
     body: takesBytes(schemas.StreamStateBody, { all: PLACE }),
@@ -237,6 +238,7 @@ export const STREAMS_API = feature({ section: 'Streams', scope: 'tenant', schema
     ...STREAMS,
     on: 'POST /streams/v1/cycle',
     id: 'commitStreamCycle',
+    takesJoinedCalls: true,
     input: { unsupported: ['expectedOffset'] },
     summary: 'Changes state, pushes results and acks a batch, all or nothing.',
     body: takesBytes(schemas.StreamCycleBody, {

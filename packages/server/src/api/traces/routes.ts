@@ -28,6 +28,7 @@ export const TRACES_API = feature({ section: 'Traces', scope: 'tenant', schemas 
   route({
     on: 'POST /api/v1/traces',
     id: 'recordTrace',
+    takesJoinedCalls: true,
     role: 'read-write',
     summary: 'Records an event about a message.',
     body: takesBytes(schemas.TraceBody, {

@@ -105,6 +105,7 @@ export const TRANSACTION_API = feature({ section: 'Transaction', scope: 'tenant'
     ...TRANSACTION,
     on: 'POST /api/v1/transaction',
     id: 'transaction',
+    takesJoinedCalls: true,
     summary: 'Acknowledges and pushes messages and changes state atomically.',
     handler: transactionHandler,
   }),

@@ -42,9 +42,8 @@ import { submittedAck } from '../ack/late.ts';
 import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
 import { submitWithLinks } from './links.ts';
-import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
 import { guardProtectedRow } from '../kv/protected-row.ts';
-import { bytesMaxOf, isUnconditional } from '../kv/read-size.ts';
+import { bytesMaxOf, isSmallRead, isUnconditional } from '../kv/read-size.ts';
 import { reserveResponse } from '../tenancy/within-shares.ts';
 
 /** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
@@ -97,7 +96,7 @@ async function commit(
   const kv = command.riders?.find(({ kind }) => kind === 'kv') as CommandOf<'kv'> | undefined;
   if (kv !== undefined) guardProtectedRow(exchange, kv.ops);
   const readBytes = kv === undefined ? 0 : bytesMaxOf(kv.ops.filter(isUnconditional));
-  if (readBytes > SMALL_BYTES_MAX) await reserveResponse(edge, exchange, readBytes);
+  if (!isSmallRead(exchange, readBytes)) await reserveResponse(edge, exchange, readBytes);
   const options = requestOptions(edge, { exchange, body, timeoutMs: config.statementTimeoutMs });
   const outcome = await (command.push?.links === undefined
     ? encryption.submit(command, options)

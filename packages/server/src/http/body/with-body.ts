@@ -24,10 +24,11 @@ export async function withBody<T>(
   { budget, bytesMax }: BodyAdmission,
   handle: (exchange: Exchange, body: Uint8Array, reservation: Reservation) => Promise<T>,
 ): Promise<T> {
+  const call = exchange.env?.call;
   const size = declaredSize(exchange, bytesMax);
   const reservation = budget.open(callerOf(principalOf(exchange)));
   try {
-    const sent = await readBody(exchange, { size, bytesMax, reservation });
+    const sent = call?.body ?? (await readBody(exchange, { size, bytesMax, reservation }));
     const body = isPlainBody(exchange, sent)
       ? sent
       : await decodeBody(exchange, sent, { bytesMax, reservation });

@@ -23,6 +23,9 @@ const encoder = new TextEncoder();
 /** The operating system takes a smaller body at once, so it does not count against the budget of responses. */
 export const LARGE_BODY_BYTES = 64 * 1024;
 
+const BODY = Symbol('body');
+type WithBody = Response & { [BODY]?: Uint8Array };
+
 const largeBodies = new WeakMap<Response, number>();
 
 /** The size of a JSON response's body if it is large, else 0. */
@@ -43,7 +46,14 @@ export function jsonBytes(
   headers?: Readonly<Record<string, string>>,
 ): Response {
   const allHeaders = headers === undefined ? JSON_HEADERS : { ...JSON_HEADERS, ...headers };
-  return sized(new Response(asBody(bytes), { status, headers: allHeaders }), bytes.length);
+  const response: WithBody = new Response(asBody(bytes), { status, headers: allHeaders });
+  response[BODY] = bytes;
+  return sized(response, bytes.length);
+}
+
+/** The body of a result of {@link jsonBytes}, without the cost of a web stream. */
+export function bodyOf(response: WithBody): Uint8Array | undefined {
+  return response[BODY];
 }
 
 /** Responds with a pop in the binary form. The bytes must not change afterwards. */

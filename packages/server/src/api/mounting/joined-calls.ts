@@ -1,0 +1,106 @@
+// Several calls of one route in one request (docs/reference/binary-forms.md). Each call gets an exchange of its own, so
+// it is checked, limited, applied and refused as if it had come alone.
+
+import { BrokerError } from '@queen-ts/protocol';
+import { Context } from 'hono';
+import type { HotEdge } from '../../edge.ts';
+import { withBody } from '../../http/body/with-body.ts';
+import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
+import { takeItemRoom } from '../../http/budgets/item-room.ts';
+import { requestHeader } from '../../http/exchange.ts';
+import type { EdgeEnv, Exchange, JoinedCall } from '../../http/exchange.ts';
+import { WARNING_HEADER, warningHeader } from '../../http/input/warn.ts';
+import { callerOf, principalOf, setPrincipal } from '../../http/request/principal.ts';
+import { errorResponse } from '../../http/response/error-response.ts';
+import { bodyOf, jsonBytes } from '../../http/response/responses.ts';
+import type { Handler } from '../route.ts';
+
+const JOINED_TYPE = 'application/x-queen-calls';
+const CALLS_MAX = 256;
+
+/** Begins each call and each result. JSON never holds it. */
+const SEPARATOR = '\u001E';
+
+/** What a call takes while it runs, in items of a push. */
+const ITEMS_PER_CALL = 16;
+
+/** Lets `handler` also serve joined calls. */
+export function joinable(edge: HotEdge, handler: Handler): Handler {
+  const bytesMax = Math.min(SMALL_BYTES_MAX, edge.config.bodyBytesMax);
+  const admission = { budget: edge.pushBudget, bytesMax };
+
+  const run = async (call: Exchange, position: number): Promise<Response> => {
+    try {
+      // The first call was counted with the request.
+      const refusal = position === 0 ? undefined : principalOf(call).session?.charge();
+      if (refusal !== undefined) throw refusal;
+      return await handler(call);
+    } catch (error) {
+      return errorResponse(edge, error as Error, { path: call.req.path });
+    }
+  };
+
+  const runAll = (exchange: Exchange): Promise<Response> =>
+    withBody(exchange, admission, async (_, body, reservation) => {
+      const calls = splitCalls(exchange, body).map((call) => exchangeOf(exchange, call));
+      await takeItemRoom(reservation, calls.length * ITEMS_PER_CALL);
+      const outgoing = exchange.env?.outgoing?.setMaxListeners(0);
+      const results = await joinResults(await Promise.all(calls.map(run)));
+      const size = { bytes: results.length, mayHaveChanged: true };
+      edge.responses.admit(callerOf(principalOf(exchange)), outgoing, size);
+      const warning = calls.map(warningHeader).find(Boolean);
+      const headers = {
+        'Content-Type': JOINED_TYPE,
+        ...(warning && { [WARNING_HEADER]: warning }),
+      };
+      return jsonBytes(results, 200, headers);
+    });
+
+  return (exchange) =>
+    requestHeader(exchange, 'content-type') === JOINED_TYPE ? runAll(exchange) : handler(exchange);
+}
+
+function splitCalls(exchange: Exchange, bytes: Uint8Array): JoinedCall[] {
+  for (const name of ['idempotency-key', 'content-encoding']) {
+    if (requestHeader(exchange, name) === undefined) continue;
+    throw new BrokerError('bad_request', `joined calls take no ${name} header: leave it out`);
+  }
+  const body = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const calls: Omit<JoinedCall, 'count'>[] = [];
+  let start = 0;
+  do {
+    const next = body.indexOf(SEPARATOR, start + 1);
+    const end = next < 0 ? body.length : next;
+    const keyEnd = body.indexOf('\n', start);
+    if (body[start] !== SEPARATOR.charCodeAt(0) || keyEnd < 0 || keyEnd >= end) {
+      const message = `joined call ${calls.length} is malformed: send the byte 0x1E, an idempotency key or none, a line feed, and JSON`;
+      throw new BrokerError('bad_body', message);
+    }
+    if (calls.length === CALLS_MAX)
+      throw new BrokerError('bad_body', `join at most ${CALLS_MAX} calls in one request`);
+    const key = body.toString('latin1', start + 1, keyEnd) || undefined;
+    calls.push({ key, body: bytes.subarray(keyEnd + 1, end) });
+    start = end;
+  } while (start < body.length);
+  return calls.map(({ key, body: json }) => ({ key, body: json, count: calls.length }));
+}
+
+function exchangeOf(request: Exchange, call: JoinedCall): Exchange {
+  const { raw, path } = request.req;
+  const exchange = new Context<EdgeEnv>(raw, { env: { ...request.env, call }, path });
+  setPrincipal(exchange, principalOf(request));
+  return exchange;
+}
+
+async function joinResults(responses: readonly Response[]): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  for (const response of responses) {
+    const { status } = response;
+    const retryAfter = status < 400 ? null : response.headers.get('retry-after');
+    pieces.push(
+      Buffer.from(`${SEPARATOR}${status}${retryAfter === null ? '' : ` ${retryAfter}`}\n`),
+      bodyOf(response) ?? Buffer.from((await response.text()).replaceAll(SEPARATOR, ' ')),
+    );
+  }
+  return Buffer.concat(pieces);
+}
