@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { FEATURES } from '../load/features.ts';
 import type { Feature, Scene } from '../load/features.ts';
-import { someOf, whole } from '../options.ts';
+import { someOf, toggle, whole } from '../options.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atLeast } from '../runner/figure.ts';
 import type { Measure } from '../runner/run.ts';
@@ -20,17 +20,20 @@ export const benchmark = defineBenchmark({
   options: {
     only: someOf(NAMES),
     nodes: whole(1, 'members of the cluster'),
+    unlimited: toggle('lifts the default limit of 5,000 ephemeral messages a second'),
     bytes: whole(240, 'size of a payload'),
     entities: whole(20_000, 'partitions or keys'),
     callers: whole(200, 'calls that are open at once'),
     seconds: whole(5, 'length of each measurement'),
   },
   quick: '--seconds=1 --callers=20 --entities=100',
-  measure: async (run, { only, nodes, bytes, ...sizes }) => {
+  measure: async (run, { only, nodes, unlimited, bytes, ...sizes }) => {
     const contestant =
       (feature: Feature): Measure =>
       async (stage) => {
-        const urls = (await stage.cluster(nodes)).map(({ url }) => url);
+        const urls = (
+          await stage.cluster(nodes, unlimited ? { QUEEN_EPHEMERAL_RATE: '0' } : {})
+        ).map(({ url }) => url);
         const module = pathToFileURL(join(stage.checkout, 'packages/client/dist/node.js'));
         const sdk = (await import(module.href)) as Scene['sdk'];
         const queen = new sdk.Queen({ urls, handleSignals: false });

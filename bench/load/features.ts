@@ -113,8 +113,12 @@ async function work(scene: Scene, count: number, handle = (): void => {}): Promi
   await worker(scene, 'in').consume(handleAndCount, { signal: stop.signal });
 }
 
+/** Its client does not log each failure. */
 function deadLetters(scene: Scene, count: number): Promise<void> {
-  return work(scene, count, () => {
+  const logger = { info() {}, warn() {}, error() {} };
+  const queen = new scene.sdk.Queen({ urls: scene.urls, handleSignals: false, logger });
+  scene.stage.defer(() => queen.close());
+  return work({ ...scene, queen }, count, () => {
     throw new scene.sdk.NonRetryableError('refused');
   });
 }
