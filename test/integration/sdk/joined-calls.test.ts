@@ -1,8 +1,10 @@
 // Concurrent calls share requests, and each keeps its own result.
 
-import { describe, expect, test } from 'vitest';
+import { createTestFollower } from '@queen-ts/server/testing';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { JOINED_PATHS } from '../../../packages/client/src/http/joining-transport.ts';
 import { ROUTES } from '../../../packages/server/src/api/index.ts';
+import { signedToken } from '../../support/signed-token.ts';
 import { useSdk } from './fixture.ts';
 
 const { broker, connect, tapped, queueName } = useSdk();
@@ -99,6 +101,25 @@ test('an ephemeral message whose response is lost is not sent again', async () =
   const sends = await Promise.allSettled(times(4, (i) => queen.ephemeral.send(queue, i)));
   expect(sends.map((it) => it.reason?.outcomeKnown)).toEqual([undefined, false, false, false]);
   expect((await queen.ephemeral.pop(queue, { batch: 20 })).messages).toHaveLength(4);
+});
+
+test('each call of a key is held to its grants and its rate limit', async () => {
+  const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
+  const secured = await createTestFollower({ env: { JWT_ENABLED: true, JWT_SECRET } });
+  onTestFinished(() => secured.close());
+  const admin = secured.connect({ bearerToken: signedToken(JWT_SECRET, { role: 'admin' }) });
+  const grants = [{ queue: 'mine', ops: ['produce'] }];
+  const { secret } = await admin.keys.create({ name: 'k', grants, limits: { key_rps: 5 } });
+  const queen = secured.connect({ bearerToken: secret, retry429: { maxAttempts: 1 } });
+  const commit = (i) => {
+    const transaction = queen.transaction();
+    transaction.queue(i === 2 ? 'theirs' : 'mine').send(i);
+    return transaction.commit().then(
+      () => 200,
+      ({ status }) => status,
+    );
+  };
+  expect(await Promise.all(times(8, commit))).toEqual([200, 200, 403, 200, 200, 429, 429, 429]);
 });
 
 describe('over HTTP', () => {
