@@ -55,6 +55,9 @@ const QUEUE = {
   maxExpiries: COUNTS,
   idRetentionSeconds: COUNTS,
   keepFinishedJobs: COUNTS,
+  durableSteps: FLAGS,
+  jobDeadlineSeconds: [0, 1, 77],
+  jobKeepSeconds: [0, 1, 77],
   namespace: TEXTS,
   task: TEXTS,
 };
