@@ -58,7 +58,7 @@ export function withoutAges({ status, text }: Awaited<ReturnType<Send>>): string
       // Messages shrink when they move from the log to a segment.
       .replaceAll(/"diskBytes":\d+/g, '"diskBytes"')
       .replaceAll(/"time":\{[^}]*\}/g, '"time"')
-      .replaceAll(/("\w*(?:TimeLag|Ms|_ms|[sS]econds|hours|timestamp)"):[^,}]+/g, '$1')
+      .replaceAll(/("\w*(?:TimeLag|Ms|_ms|[sS]econds|hours|timestamp|safeTime)"):[^,}]+/g, '$1')
   );
 }
 
