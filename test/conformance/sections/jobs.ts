@@ -58,6 +58,28 @@ export const JOBS: Section = {
         });
       },
     ),
+    rule('§29 a job stores its steps, and an event ends its wait', async (scene) => {
+      const id = await submit(scene);
+      const { leaseId } = await take(scene);
+      const entries = [
+        { kind: 'run', name: 'charge', result: 1 },
+        { kind: 'wait', name: 'approval', event: 'approved' },
+      ];
+      const item = { id, leaseId, from: 0, entries, suspend: true };
+      expect(await scene.post('/jobs/steps', { jobs: [item] })).toMatchObject({
+        jobs: [{ status: 'suspended', length: 2 }],
+      });
+      await scene.post(`/jobs/${id}/events`, { name: 'approved', data: true });
+      await take(scene);
+      expect(await scene.get(`/jobs/${id}/history`)).toMatchObject({
+        entries: [...entries, { kind: 'event', event: 'approved', data: true }],
+      });
+    }),
+    rule('§29 the jobs of a task that needs no order are consumed in pop mode', async (scene) => {
+      await submit(scene);
+      const { text } = await scene.send('PUT', `/task-queues/${scene.queue}`, { ordered: false });
+      expect(JSON.parse(text)).toMatchObject({ mode: 'pop' });
+    }),
     rule('§29 a failed job is listed, retried and cancelled', async (scene) => {
       const id = await submit(scene);
       await scene.post('/ack', { ...(await take(scene)), status: 'dlq', error: 'no' });

@@ -45,7 +45,12 @@ export class Step {
   /** Begins an attempt, which leads to {@link Replay.write}. */
   readonly start: (step: Step) => void;
   readonly isCancellable: boolean;
-  readonly outcome = Promise.withResolvers<unknown>();
+  /** Its type is spelt out, since a user's compiler may target a library without `PromiseWithResolvers`. */
+  readonly outcome: {
+    readonly promise: Promise<unknown>;
+    readonly resolve: (result: unknown) => void;
+    readonly reject: (error: unknown) => void;
+  } = Promise.withResolvers();
   record: StepRecord | undefined;
   /** It fails the step, unless an attempt that is running succeeds. */
   cancellation: Cancellation | undefined;

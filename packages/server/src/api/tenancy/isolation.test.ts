@@ -155,7 +155,7 @@ describe.each(CHOSEN)('the outsider is %s', (title, owner, outsider, start) => {
     if (call[1] === '/resources/state-budget' && owner.queues !== undefined)
       return expect([outside.status, (await node.send(owner, call)).status]).toEqual([403, 403]);
     const namesQueue = /\b(orders|jobs|chat|topic)\b/.test(
-      JSON.stringify(call).replace('"/jobs', ''),
+      JSON.stringify(call).replace('"/jobs', '').replace('"jobs":', ''),
     );
     expect(outside.status === 403).toBe(namesQueue && outsider.queues === NEAR_MISSES);
 
