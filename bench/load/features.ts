@@ -222,7 +222,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   task: {
     measure: calls(({ queen, sdk, payload, callers }) => {
-      const task = sdk.task('one', { run: (_: unknown) => 1 });
+      const task = sdk.task('one', { run: ({ filling }: Scene['payload']) => filling.length });
       void queen.work(task, { concurrency: callers });
       return () => queen.run(task, payload);
     }),

@@ -61,7 +61,7 @@ test('a bad transaction fails alone, and changes nothing', async () => {
     times(6, (i) => (i === 3 ? 'kv_precondition' : 'stored')),
   );
   const messages = await queen.queue(name).batch(10).pop();
-  expect(messages.map(({ data }) => data).toSorted()).toEqual([0, 1, 2, 4, 5]);
+  expect(messages.map(({ data }) => data).toSorted((a, b) => a - b)).toEqual([0, 1, 2, 4, 5]);
   expect(sent('/transaction').map(isJoined)).toEqual([false, true]);
 });
 
@@ -72,7 +72,9 @@ test('ephemeral messages arrive once, and an aborted one is not sent', async () 
   stop.abort();
   expect((await sends).findIndex(({ status }) => status === 'rejected')).toBe(5);
   const { messages } = await queen.ephemeral.pop(queue, { batch: 20 });
-  expect(messages.map(({ payload }) => payload).toSorted()).toEqual([0, 1, 2, 3, 4, 6, 7, 8, 9]);
+  expect(messages.map(({ payload }) => payload).toSorted((a, b) => a - b)).toEqual([
+    0, 1, 2, 3, 4, 6, 7, 8, 9,
+  ]);
 });
 
 describe('each call is applied once', () => {
@@ -131,9 +133,13 @@ describe('over HTTP', () => {
     const calls = [`k\n${incr(ns)}`, '\n{', `\n${incr(ns, { detla: 2 })}`, `\n${incr(ns)}`];
     const body = calls.map((it) => `\u001E${it}`).join('');
     const { status, text } = await post('/api/v1/kv', body, { 'queen-strict': 'true' });
-    expect([status, ...text.matchAll(/\u001E(\d+)\n/g).map((it) => Number(it[1]))]).toEqual([
-      200, 200, 400, 400, 200,
-    ]);
+    expect([
+      status,
+      ...text
+        .split('\u001E')
+        .slice(1)
+        .map((it) => Number(it.slice(0, 3))),
+    ]).toEqual([200, 200, 400, 400, 200]);
     await post('/api/v1/kv', incr(ns), {
       'content-type': 'application/json',
       'idempotency-key': 'k',
