@@ -1,9 +1,14 @@
 // A worker of both examples, whose outside services tell the test's provider of each call. It prints its lost leases.
 
+// @boundaries-ignore it runs the examples as a user's program does
 import { Queen } from 'queen-ts';
+// @boundaries-ignore it runs the examples as a user's program does
 import type { StepContext } from 'queen-ts';
+// @boundaries-ignore it runs the examples as a user's program does
 import { mock } from '../../../examples/agent/mock.ts';
+// @boundaries-ignore it runs the examples as a user's program does
 import { chatTask } from '../../../examples/agent/tasks.ts';
+// @boundaries-ignore it runs the examples as a user's program does
 import { orderTasks } from '../../../examples/order/tasks.ts';
 
 const queen = new Queen({ urls: process.env['QUEEN_URL']!.split(',') });

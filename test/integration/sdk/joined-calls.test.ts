@@ -2,7 +2,9 @@
 
 import { createTestFollower } from '@queen-ts/server/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
+// @boundaries-ignore the test compares two lists that no package exports
 import { JOINED_PATHS } from '../../../packages/client/src/http/joining-transport.ts';
+// @boundaries-ignore the test compares two lists that no package exports
 import { ROUTES } from '../../../packages/server/src/api/index.ts';
 import { signedToken } from '../../support/signed-token.ts';
 import { useSdk } from './fixture.ts';
