@@ -87,14 +87,18 @@ export class Postgres {
     const args = ['-D', 'data', '-h', '127.0.0.1', '-k', '', '-p', String(this.#port)];
     this.#server = spawn(join(this.#programs, 'postgres'), args, {
       ...this.#place,
-      stdio: 'ignore',
+      stdio: ['ignore', 'ignore', 'pipe'],
     });
+    let log = '';
+    this.#server.stderr!.on('data', (text) => (log = `${log}${text}`.slice(-2000)));
     await until('PostgreSQL to start', () =>
       this.#run('SELECT').then(
         () => true,
         () => false,
       ),
-    );
+    ).catch((cause: unknown) => {
+      throw new Error(`PostgreSQL did not start. Its log ends with: ${log}`, { cause });
+    });
   }
 
   /** Stops without a checkpoint, so the next start recovers from the log. */

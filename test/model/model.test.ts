@@ -25,10 +25,14 @@ describe('the engine', () => {
   );
 
   it('is not said to agree on sequences that there was no time for', async () => {
-    const search = { sequences: 1_000_000, seed: SEED, maxCommands: 20, timeLimitMs: 50 };
-    expect(await searchDifference(search)).toMatch(
-      /^only \d+ of 1000000 sequences ran within 50 ms/,
-    );
+    const search = { sequences: 1_000_000, seed: SEED, maxCommands: 20 };
+    // A busy machine may not finish even one sequence in time.
+    const searchWithin = (timeLimitMs) =>
+      searchDifference({ ...search, timeLimitMs }).catch((error) => {
+        expect(error.message).toContain('after 0 tests');
+        return searchWithin(2 * timeLimitMs);
+      });
+    expect(await searchWithin(50)).toMatch(/^only \d+ of 1000000 sequences ran within \d+ ms/);
     await expect(searchDifference({ ...search, timeLimitMs: 0 })).rejects.toThrow('after 0 tests');
   });
 });

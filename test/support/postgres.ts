@@ -3,6 +3,9 @@
 import { findPostgres, Postgres } from '@queen-ts/bench/postgres';
 import { afterAll } from 'vitest';
 
+/** No test cuts the power. With `fsync`, a start after a crash syncs every file of every database, which can take minutes. */
+const SETTINGS = { 'postgresql.auto.conf': 'fsync = off\n' };
+
 /** Whether the tests that need it run. */
 export const USES_POSTGRES = process.env['QUEEN_TEST_REQUIRE_POSTGRES'] === '1' || isInstalled();
 
@@ -10,7 +13,7 @@ export const USES_POSTGRES = process.env['QUEEN_TEST_REQUIRE_POSTGRES'] === '1' 
 export function usePostgres(): () => Promise<Postgres> {
   let server: Promise<Postgres> | undefined;
   afterAll(async () => (await server)?.close());
-  return () => (server ??= Postgres.create());
+  return () => (server ??= Postgres.create(SETTINGS));
 }
 
 function isInstalled(): boolean {
