@@ -20,7 +20,8 @@ export const JOINED_PATHS = new Set([
   '/streams/v1/state/get',
 ]);
 
-const CALLS_MAX = 256;
+/** A quarter of what the broker takes, so that it works on one request while the client prepares the next. */
+const CALLS_MAX = 64;
 const BYTES_MAX = 256 * 1024;
 
 /** A longer body gains little from company. */

@@ -18,11 +18,11 @@ export const ABSENT = -1;
 /** Reusable: one object after the other. */
 export class MemberSpans {
   /** Start of each member's value, or ABSENT. */
-  readonly starts: Int32Array;
+  readonly starts: number[];
   /** End of each member's value; meaningless when absent. */
-  readonly ends: Int32Array;
+  readonly ends: number[];
   /** 1 where the value is a string spelled with an escape. */
-  readonly hasEscape: Uint8Array;
+  readonly hasEscape: number[];
 
   readonly #names: NameSet;
   readonly #pivot: number;
@@ -39,9 +39,10 @@ export class MemberSpans {
   constructor(names: NameSet, pivot = ABSENT) {
     this.#names = names;
     this.#pivot = pivot;
-    this.starts = new Int32Array(names.count).fill(ABSENT);
-    this.ends = new Int32Array(names.count);
-    this.hasEscape = new Uint8Array(names.count);
+    // Many requests make several of these, and a typed array costs ten times as much to make.
+    this.starts = new Array<number>(names.count).fill(ABSENT);
+    this.ends = new Array<number>(names.count).fill(0);
+    this.hasEscape = new Array<number>(names.count).fill(0);
   }
 
   /** Forgets everything. To be called before the scanner gets other bytes. */

@@ -73,12 +73,17 @@ export class Requests {
       return send({ partition, headers, transactionId: id });
     };
     return new Promise((resolve, reject) => {
-      const settled = new AbortController();
+      let settled: AbortController | undefined;
+      let isSettled = false;
+      // A signal and its reason are costly, and only a retry needs them.
+      const untilSettled = (): AbortSignal =>
+        isSettled ? AbortSignal.abort() : (settled ??= new AbortController()).signal;
       const onAbort = (): void => settle(withUnknownOutcome(aborted(signal!)));
       const cancel = timers.schedule(timeoutMs, () => settle(timedOut(queue, timeoutMs)));
       const settle: Settle = (outcome) => {
         cancel();
-        settled.abort();
+        isSettled = true;
+        settled?.abort();
         signal?.removeEventListener('abort', onAbort);
         this.#forget(inboxKey(queue, replyTo), id);
         if (outcome instanceof QueenError) reject(outcome);
@@ -87,14 +92,14 @@ export class Requests {
       };
       signal?.addEventListener('abort', onAbort);
       this.#expect(queue, replyTo, id, settle);
-      this.#store(attempt, settled.signal).catch((error: unknown) =>
+      this.#store(attempt, untilSettled).catch((error: unknown) =>
         settle(toQueenError(error, 'internal')),
       );
     });
   }
 
   /** Outlasts a change of leader. The transaction id keeps a repeat from being stored twice. */
-  async #store(send: () => Promise<unknown>, settled: AbortSignal): Promise<void> {
+  async #store(send: () => Promise<unknown>, untilSettled: () => AbortSignal): Promise<void> {
     let isInDoubt = false;
     for (;;) {
       try {
@@ -104,7 +109,7 @@ export class Requests {
         const error = toQueenError(caught, 'internal');
         isInDoubt ||= !error.outcomeKnown;
         if (!error.retryable) throw isInDoubt ? withUnknownOutcome(error) : error;
-        await this.#connection.http.pause(askedPauseMs(error) || RETRY_MS_MAX, settled);
+        await this.#connection.http.pause(askedPauseMs(error) || RETRY_MS_MAX, untilSettled());
       }
     }
   }

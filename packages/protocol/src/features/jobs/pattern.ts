@@ -26,8 +26,8 @@ interface Source {
 export class JobPattern {
   readonly #source: Source;
   readonly #item: JobItem;
-  readonly #starts: Int32Array;
-  readonly #ends: Int32Array;
+  readonly #starts: number[];
+  readonly #ends: number[];
   readonly #id: number;
   readonly #partition: number;
   readonly #payload: number;

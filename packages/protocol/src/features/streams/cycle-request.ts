@@ -1,6 +1,7 @@
 // `POST /streams/v1/cycle`: body to command. Its pushes and its ack are read by the parsers of those routes.
 
-import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
+import { Slab } from '@queen-ts/base';
+import { JsonWriter } from '../../responses/json-writer.ts';
 import { ACK_STATUS } from '../../commands/commands.ts';
 import type { PushCommand, PushLink } from '../../commands/commands.ts';
 import { partitionColumn } from '../../commands/partition-id.ts';
@@ -63,6 +64,8 @@ const STATUSES: ReadonlyMap<string, number> = new Map([
   ['dead_letter', ACK_STATUS.DLQ],
 ]);
 
+const SLAB = new Slab();
+
 type SentCycle = SentObject<(typeof CYCLE.names)[number]>;
 
 /** A parsed cycle. */
@@ -73,7 +76,11 @@ export interface StreamCycleRequest {
 }
 
 /** Reads a cycle. Throws a BrokerError that names the field. */
-export function parseStreamCycle(body: Uint8Array, context: PushContext): StreamCycleRequest {
+export function parseStreamCycle(
+  body: Uint8Array,
+  context: PushContext,
+  ackScratch?: AckItems,
+): StreamCycleRequest {
   const sent = bodyObject(body, CYCLE);
   const partition = partitionOf(sent);
   const ops = listOf(sent, 'state_ops', STREAM_LIMITS.ops).map(readOp);
@@ -85,7 +92,7 @@ export function parseStreamCycle(body: Uint8Array, context: PushContext): Stream
     stateVersion: countOf(sent, 'state_version'),
     ops: [...new Map(ops.map((op) => [op.key, op])).values()],
     push: readPush(listOf(sent, 'push_items', PUSH_ITEMS_MAX), context, partition),
-    ack: sent.has('ack') ? readAck(sent, partition, context) : undefined,
+    ack: sent.has('ack') ? readAck(sent, partition, context, ackScratch) : undefined,
   };
   return { command, opCount: ops.length };
 }
@@ -117,47 +124,49 @@ function readPush(
   partition: number,
 ): PushCommand | undefined {
   if (items.length === 0) return undefined;
-  const writer = new ByteWriter({ capacity: items[0]!.scanner.bytes.length });
+  const writer = new JsonWriter(items[0]!.scanner.bytes.length, SLAB);
   const positions: number[] = [];
   const links: PushLink[] = [];
-  writer.raw(encodeUtf8('{"items":['));
+  let separator = '';
+  const copy = (name: string, value: JsonSource | undefined): void => {
+    if (value === undefined) return;
+    const { scanner, start } = value;
+    writer.json(`${separator}"${name}":`);
+    writer.span(scanner.bytes, start, scanner.skipValue(start));
+    separator = ',';
+  };
+  writer.json('{"items":[');
   for (const [position, source] of items.entries()) {
     const item = SentObject.at(source, ITEM);
     if (item === undefined) throw badRequest(`push_items[${position}] must be an object`);
     if (item.get('queue') === '') continue;
-    writer.raw(encodeUtf8(positions.push(position) > 1 ? ',{' : '{'));
-    const link = item.has('link')
-      ? readLinkSource(item.source('link'), `push_items[${position}].link`, partition)
-      : undefined;
-    if (link !== undefined) links.push({ position: positions.length - 1, ...link });
-    const members = Object.entries({
-      queue: item.source('queue'),
-      partition: item.source('partition'),
-      ...(link === undefined && {
-        payload: item.source('payload') ?? item.source('data'),
-        transactionId: item.source(item.has('transactionId') ? 'transactionId' : 'messageId'),
-      }),
-      headers: item.source('headers'),
-    }).filter(([, value]) => value !== undefined);
-    for (const [i, [name, value]] of members.entries()) {
-      const { scanner, start } = value!;
-      writer.raw(encodeUtf8(`${i > 0 ? ',' : ''}"${name}":`));
-      writer.raw(scanner.bytes.subarray(start, scanner.skipValue(start)));
+    writer.json(positions.push(position) > 1 ? ',{' : '{');
+    separator = '';
+    for (const name of ['queue', 'partition', 'headers'] as const) copy(name, item.source(name));
+    if (item.has('link')) {
+      const link = readLinkSource(item.source('link'), `push_items[${position}].link`, partition);
+      links.push({ position: positions.length - 1, ...link });
+      writer.json(`${separator}"payload":0,"transactionId":${JSON.stringify(link.transactionId)}`);
+    } else {
+      copy('payload', item.source('payload') ?? item.source('data'));
+      copy('transactionId', item.source(item.has('transactionId') ? 'transactionId' : 'messageId'));
     }
-    const rest =
-      link &&
-      `${members.length > 0 ? ',' : ''}"payload":0,"transactionId":${JSON.stringify(link.transactionId)}`;
-    writer.raw(encodeUtf8(`${rest ?? ''}}`));
+    writer.json('}');
   }
-  writer.raw(encodeUtf8(']}'));
-  const push = parsePush(writer.bytes.subarray(0, writer.length), context);
+  writer.json(']}');
+  const push = parsePush(writer.finish(), context);
   if (push.kind === 'nothing') return undefined;
   if (push.kind === 'push') return links.length === 0 ? push : { ...push, links };
   const place = (_: string, i: string): string => `push_items[${positions[Number(i)]}]`;
   throw new BrokerError(push.code, push.message.replace(/^items\[(\d+)\]/, place));
 }
 
-function readAck(cycle: SentCycle, partition: number, { hashKey }: PushContext): StreamAck {
+function readAck(
+  cycle: SentCycle,
+  partition: number,
+  { hashKey }: PushContext,
+  items = new AckItems(),
+): StreamAck {
   const source = cycle.source('ack')!;
   const ack = SentObject.at(source, ACK);
   if (ack === undefined) throw badRequest('ack must be an object, or null');
@@ -169,16 +178,16 @@ function readAck(cycle: SentCycle, partition: number, { hashKey }: PushContext):
   requiredText(ack.get('leaseId'), 'ack.leaseId', QUEUE_TEXT_BYTES_MAX);
   const word = optionalText(ack.get('status'), 'ack.status', STREAM_LIMITS.nameBytes) ?? '';
   const group = optionalText(cycle.get('consumer_group'), 'consumer_group', QUEUE_TEXT_BYTES_MAX);
-  const items = new AckItems();
-  items.scanner.reset(source.scanner.bytes);
-  items.clear();
+  items.reset(source.scanner.bytes);
   items.appendItem(source.start, hashKey);
-  if (items.problem !== undefined) throw new BrokerError(items.problem.code, items.problem.message);
+  const [{ problem }, columns] = [items, items.columns()];
+  items.reset();
+  if (problem !== undefined) throw new BrokerError(problem.code, problem.message);
   return {
     item: {
       kind: 'ack',
       group: group ?? QUEUE_MODE_GROUP,
-      ...items.columns(),
+      ...columns,
       partitions: partitionColumn([partition]),
       statuses: Uint8Array.of(STATUSES.get(word.toLowerCase()) ?? ACK_STATUS.RETRY),
     },

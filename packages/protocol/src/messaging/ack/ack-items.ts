@@ -146,6 +146,13 @@ export class AckItems {
   #openedStart = 0;
   #openedSize = 0;
 
+  /** Begins another body. Without one, it lets go of the last: working memory must not keep a request alive. */
+  reset(body?: Uint8Array): void {
+    this.scanner.reset(body);
+    this.clear();
+    this.absentStatus = ACK_STATUS.COMPLETED;
+  }
+
   /** Forgets all items, keeps buffers of ordinary size. */
   clear(): void {
     this.count = 0;

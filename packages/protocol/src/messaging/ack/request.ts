@@ -85,9 +85,7 @@ export function parseAck(
   findings?: Findings,
 ): AckRequest | Refused | NothingToAck {
   const items = context.scratch ?? new AckItems();
-  items.scanner.reset(body);
-  items.clear();
-  items.absentStatus = ACK_STATUS.COMPLETED;
+  items.reset(body);
   try {
     const result = read(items, context, findings);
     if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
@@ -99,9 +97,7 @@ export function parseAck(
     findings?.clear();
     throw error;
   } finally {
-    // Working memory must not keep a request's body alive.
-    items.scanner.reset();
-    items.clear();
+    items.reset();
   }
 }
 

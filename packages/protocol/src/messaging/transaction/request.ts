@@ -113,7 +113,7 @@ export function parseTransaction(
   return allSteps(parseTransactionInSteps(body, context, findings));
 }
 
-/** As {@link parseTransaction}, but yields after every few thousand operations or pushed items. */
+/** As {@link parseTransaction}, but yields after every few thousand operations or pushed items. Nobody else may use the scratch meanwhile. */
 export function* parseTransactionInSteps(
   body: Uint8Array,
   context: TransactionContext,
@@ -130,6 +130,10 @@ export function* parseTransactionInSteps(
     const { result } = error;
     if ('kind' in result) return result;
     return { kind: 'rolledBack', transactionId, ...result };
+  } finally {
+    context.scratch?.ack.reset();
+    context.scratch?.push.scanner.reset();
+    context.scratch?.push.clear();
   }
 }
 
@@ -150,7 +154,7 @@ class TransactionParser {
   readonly #outline: Outline | undefined;
   readonly #context: TransactionContext;
   readonly #findings: Findings | undefined;
-  readonly #push = new PushItems();
+  readonly #push: PushItems;
   readonly #ackGroups = new Map<string, AckGroup>();
   #links: PushLink[] | undefined;
   #ackCount = 0;
@@ -158,6 +162,8 @@ class TransactionParser {
   readonly #positions: number[] = [];
 
   constructor(body: Uint8Array, context: TransactionContext, findings: Findings | undefined) {
+    this.#push = context.scratch?.push ?? new PushItems();
+    this.#push.clear();
     this.#findings = findings;
     this.#context = context;
     const { binary } = context;
@@ -375,8 +381,9 @@ class TransactionParser {
     readonly spans: Uint32Array[];
     readonly receipts: SentReceipts['acks'];
   } {
-    const items = new AckItems();
-    items.scanner.reset(this.#body);
+    if (this.#ackGroups.size === 0) return { acks: [], spans: [], receipts: [] };
+    const items = this.#context.scratch?.ack ?? new AckItems();
+    items.reset(this.#body);
     const acks: AckCommand[] = [];
     const spans: Uint32Array[] = [];
     const receipts: (ReadonlyMap<number, SentReceipt> | undefined)[] = [];

@@ -1,6 +1,6 @@
 // The response of `POST /api/v1/transaction` (wire contract §5.3).
 
-import { formatUuid } from '@queen-ts/base';
+import { formatUuid, Slab } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../../commands/commands.ts';
 import type { PushCommand, TransactionCommand } from '../../commands/commands.ts';
 import { ACK_ERROR, PUSH_STATUS } from '../../commands/outcomes.ts';
@@ -41,6 +41,8 @@ const END = fragment(']}');
 
 const ELEMENT_SIZE_HINT = 240;
 
+const SLAB = new Slab();
+
 /** Returns the body of the response to a committed transaction. */
 export function renderTransaction(
   outcome: TransactionOutcome,
@@ -57,7 +59,7 @@ export function* renderTransactionInSteps(
   calendar = Calendar.UNCORRECTED,
 ): Generator<void, Uint8Array> {
   const { sources, positions } = echo;
-  const writer = new JsonWriter(96 + sources.length * ELEMENT_SIZE_HINT);
+  const writer = new JsonWriter((2 + sources.length) * ELEMENT_SIZE_HINT, SLAB);
   const queueOf = command.push === undefined ? undefined : queueOfItems(command.push);
   writer.raw(TRANSACTION_ID);
   writer.uuid(outcome.transactionId, 0);

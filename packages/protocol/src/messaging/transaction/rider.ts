@@ -1,6 +1,8 @@
 // What a feature provides to take part in transactions. A rider is one of the feature's own commands, so its
 // traits, its stored outcome and its forwarding are those of that command.
 
+import type { AckItems } from '../ack/ack-items.ts';
+import type { PushItems } from '../push/push-items.ts';
 import type { HashKey } from '@queen-ts/base';
 import type { BinarySettings } from '../../binary/groups.ts';
 import type { Id128 } from '../../commands/ids.ts';
@@ -20,6 +22,8 @@ export interface TransactionContext extends TimerSettings {
   readonly tenant: string;
   /** Without it every body is read as JSON. */
   readonly binary?: BinarySettings | undefined;
+  /** Working memory to use again from one request to the next; made anew when absent. */
+  readonly scratch?: { readonly push: PushItems; readonly ack: AckItems } | undefined;
   /** For groups that a position registers. Default `all`. */
   readonly defaultSubscriptionMode?: 'all' | 'new';
 }

@@ -28,8 +28,9 @@ export async function commitCycle({
     producerSub: null,
     tenant: DEFAULT_TENANT,
     headerLimits: config.headerLimits,
+    scratch: edge.scratch.push,
   };
-  const request = parseStreamCycle(body, withProducer(context, exchange));
+  const request = parseStreamCycle(body, withProducer(context, exchange), edge.scratch.ack);
   const pushCount = request.command.push?.itemCount ?? 0;
   await takeItemRoom(reservation!, pushCount + request.opCount);
   const options = requestOptions(edge, { ...write, timeoutMs: config.statementTimeoutMs });

@@ -7,6 +7,7 @@ import {
   DEFAULT_TENANT,
   Findings,
   inflationBytes,
+  parseTransaction,
   parseTransactionInSteps,
   RECEIPTS_MAX,
   renderRolledBack,
@@ -46,6 +47,9 @@ import { guardProtectedRow } from '../kv/protected-row.ts';
 import { bytesMaxOf, isSmallRead, isUnconditional } from '../kv/read-size.ts';
 import { reserveResponse } from '../tenancy/within-shares.ts';
 
+/** A larger body is parsed in steps between which others are served, and so cannot use the shared scratch. */
+const AT_ONCE_BYTES_MAX = 64 * 1024;
+
 /** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
 export function transactionHandler(edge: HotEdge): Handler {
   const context: TransactionContext = {
@@ -55,6 +59,7 @@ export function transactionHandler(edge: HotEdge): Handler {
     tenant: DEFAULT_TENANT,
     defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
     binary: binarySettings(edge.config.bodyBytesMax),
+    scratch: edge.scratch,
     ...timerSettings(edge),
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
@@ -81,7 +86,13 @@ async function commit(
   if (inflatedBytes > 0) await reservation.widen(reservation.bytes + inflatedBytes);
   const findings = new Findings();
   const own = withProducer(context, exchange);
-  const request = await paced(edge.clock, parseTransactionInSteps(body, own, findings));
+  const request =
+    body.length + inflatedBytes > AT_ONCE_BYTES_MAX
+      ? await paced(
+          edge.clock,
+          parseTransactionInSteps(body, { ...own, scratch: undefined }, findings),
+        )
+      : parseTransaction(body, own, findings);
   reportFindings(exchange, findings, request.kind === 'request' ? request.echo.body : body);
   if (request.kind === 'refused') return refusalResponse(request, counters);
   if (request.kind === 'rolledBack') {
