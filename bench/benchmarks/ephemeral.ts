@@ -19,7 +19,6 @@ const RATE = 'acked (msg/s)';
 
 /** With these settings, only the node's cap on memory limits an ephemeral queue. */
 export const EPHEMERAL_ENVIRONMENT = {
-  QUEEN_EPHEMERAL_RATE: '0',
   QUEEN_EPHEMERAL_QUEUE_MAX_BYTES: String(4 * CAP_BYTES),
   QUEEN_EPHEMERAL_QUEUE_MAX_LENGTH: '100000000',
   QUEEN_EPHEMERAL_MAX_BYTES: String(CAP_BYTES),

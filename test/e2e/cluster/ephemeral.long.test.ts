@@ -59,8 +59,7 @@ afterAll(() => {
 async function found(
   options: { readonly hasSpare?: boolean; readonly hasRelays?: boolean } = {},
 ): Promise<MemberCluster> {
-  const environment = { QUEEN_EPHEMERAL_RATE: '0' };
-  const cluster = await MemberCluster.found({ size: 3, environment, ...options });
+  const cluster = await MemberCluster.found({ size: 3, ...options });
   clusters.push(cluster);
   await ownersKnown(cluster);
   return cluster;

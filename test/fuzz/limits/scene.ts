@@ -19,7 +19,6 @@ export const SCENE_ENVIRONMENT = {
   JWT_TENANT_CLAIM: 'tenant',
   JWT_TENANT_REQUIRED: 'false',
   QUEEN_ENCRYPTION_KEY: '07'.repeat(32),
-  QUEEN_EPHEMERAL_RATE: '0',
 } as const;
 
 /** Characters that JSON writes in one byte, in two and in three, and some that do not compress. */

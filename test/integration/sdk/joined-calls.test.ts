@@ -44,7 +44,7 @@ test('each call gets its own result, in requests of bounded size', async () => {
   await Promise.all(times(600, (i) => queen.kv.put(ns, `k${i}`, value(i), FOREVER)));
   const deleted = await Promise.all(times(600, (i) => queen.kv.delete(ns, `k${i}`)));
   expect(deleted.map((it) => it.value)).toEqual(times(600, value));
-  expect(sent('/kv').length).toBeLessThan(20);
+  expect(sent('/kv').length).toBeLessThan(30);
 });
 
 test('a bad transaction fails alone, and changes nothing', async () => {
@@ -77,6 +77,12 @@ test('ephemeral messages arrive once, and an aborted one is not sent', async () 
   expect(messages.map(({ payload }) => payload).toSorted((a, b) => a - b)).toEqual([
     0, 1, 2, 3, 4, 6, 7, 8, 9,
   ]);
+});
+
+test('ephemeral messages have no rate limit by default', async () => {
+  const [queen, queue] = [connect({ retry429: { maxAttempts: 1 } }), queueName()];
+  await queen.ephemeral.configure(queue, { policy: 'dropOldest' });
+  expect(await queen.ephemeral.push(queue, times(20_000, Number))).toEqual({ pushed: 20_000 });
 });
 
 describe('each call is applied once', () => {

@@ -12,6 +12,6 @@ export const EPHEMERAL_LIMITS_DEFAULT: EphemeralLimits = {
   leaseSeconds: 30,
   retryLimit: 5,
   idleMs: 300_000,
-  rate: { perSecond: 5000, burst: 10_000 },
+  rate: { perSecond: 0, burst: 10_000 },
   memberTtlUs: 4_000_000,
 };

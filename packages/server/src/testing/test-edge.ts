@@ -86,7 +86,7 @@ export function testEdge(
       clock,
       scheduler: { after: () => () => {}, defer: queueMicrotask },
       rng: new SeededRng(8),
-      limits: EPHEMERAL_LIMITS_DEFAULT,
+      limits: { ...EPHEMERAL_LIMITS_DEFAULT, rate: { perSecond: 5000, burst: 10_000 } },
       settings: () => ({
         clusterVersion: CLUSTER_VERSION_MAX,
         ephemeral: settings.ephemeral,
