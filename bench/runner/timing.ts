@@ -17,6 +17,14 @@ export async function until(
   }
 }
 
+/** Settles as `work` does, or throws when `deadlineMs` have passed. */
+export function within<T>(what: string, work: Promise<T>, deadlineMs: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(reject, deadlineMs, new Error(`not within ${deadlineMs} ms: ${what}`));
+    void work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
 /** Returns how many milliseconds `work` took. */
 export async function timed(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();

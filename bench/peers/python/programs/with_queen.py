@@ -8,6 +8,7 @@ import time
 from queen_ts import AsyncQueen
 
 queen = AsyncQueen()
+filling = "x" * int(os.environ.get("FILLING_BYTES", "230"))
 
 
 def add(data):
@@ -24,7 +25,7 @@ async def call(callers, warmup, seconds):
     async def caller(n):
         nonlocal count
         while True:
-            job = await queen.submit("add", {"n": n, "filling": "x" * 230})
+            job = await queen.submit("add", {"n": n, "filling": filling})
             assert await job.result() == n + 1
             count += 1
 

@@ -1,86 +1,9 @@
-// What the benchmark `features` does with each feature. A message counts when it reaches its handler.
+// The features of the SDK. A message counts when it reaches its handler.
 
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Sdk from '@queen-ts/client';
-import type { Stage } from '../runner/stage.ts';
-import { inParallel, timed, timeIsUp, times, until } from '../runner/timing.ts';
-
-/** Callers rest while so many of their messages have not arrived. */
-const BACKLOG_MAX = 20_000;
-
-/** Rows of a file, and stored messages for the reads, for each second of the measurement. */
-const ROWS_PER_SECOND = 20_000;
-
-/** A fresh cluster with a client, and the sizes of the load. */
-export interface Scene {
-  readonly stage: Stage;
-  readonly urls: readonly string[];
-  readonly sdk: typeof Sdk;
-  readonly queen: Sdk.Queen;
-  readonly payload: { readonly filling: string };
-  readonly entities: number;
-  readonly callers: number;
-  readonly seconds: number;
-  readonly warmupSeconds: number;
-}
-
-/** One contestant. */
-export interface Feature {
-  /** The target for its rate divided by that of `beside`, by default a plain message. */
-  readonly ratioMin?: number;
-  readonly beside?: string;
-  /** Resolves with its rate. */
-  readonly measure: (scene: Scene) => Promise<number>;
-}
-
-type Call = (entity: string) => Promise<unknown>;
-
-/** Counts what has arrived. */
-type Arrive = (count?: number) => void;
-
-/** Keeps the callers busy, and fails unless all that they have sent arrives. */
-function arrivals(
-  start: (scene: Scene, arrive: Arrive) => Call | Promise<Call>,
-): Feature['measure'] {
-  return async (scene) => {
-    let [sent, arrived] = [0, 0];
-    const call = await start(scene, (count = 1) => void (arrived += count));
-    const rate = async (seconds: number): Promise<number> => {
-      const [isOver, before] = [timeIsUp(seconds), arrived];
-      const loop = async (): Promise<void> => {
-        while (!isOver())
-          await (sent - arrived > BACKLOG_MAX ? sleep(5) : call(`e${sent++ % scene.entities}`));
-      };
-      const elapsedMs = await timed(() => inParallel(scene.callers, loop));
-      return ((arrived - before) * 1000) / elapsedMs;
-    };
-    await rate(scene.warmupSeconds);
-    const measured = await rate(scene.seconds);
-    await until('all messages to arrive', () => arrived >= sent, 120_000);
-    return measured;
-  };
-}
-
-/** For a call that is done when it returns. */
-function calls(start: (scene: Scene) => Call | Promise<Call>): Feature['measure'] {
-  return arrivals(async (scene, arrive) => {
-    const call = await start(scene);
-    return (entity) => call(entity).then(() => arrive());
-  });
-}
-
-/** For work on a known number of messages. `start` is not timed. */
-function bulk(
-  start: (scene: Scene, count: number) => Promise<() => Promise<unknown>>,
-): Feature['measure'] {
-  return async (scene) => {
-    const count = Math.ceil((ROWS_PER_SECOND * scene.seconds * 240) / scene.payload.filling.length);
-    return (count * 1000) / (await timed(await start(scene, count)));
-  };
-}
+import { inParallel, timeIsUp } from '../runner/timing.ts';
+import { arrivals, bulk, calls } from './scene.ts';
+import type { Arrive, Call, Features, Scene } from './scene.ts';
 
 function sender({ queen, payload }: Scene, options?: Sdk.SendOptions): Call {
   return (partition) => queen.queue('in').partition(partition).send(payload, options);
@@ -90,12 +13,14 @@ function worker({ queen, callers }: Scene, queue: string) {
   return queen.queue(queue).group('workers').subscriptionMode('all').concurrency(callers).each();
 }
 
-async function consume(scene: Scene, queue: string, arrive: Arrive): Promise<void> {
+/** Starts the workers of a queue. */
+export async function consume(scene: Scene, queue: string, arrive: Arrive): Promise<void> {
   await scene.queen.queue(queue).create();
   void worker(scene, queue).consume(() => arrive());
 }
 
-async function fill(scene: Scene, count: number): Promise<void> {
+/** Sends `count` messages to the queue `in`. */
+export async function fill(scene: Scene, count: number): Promise<void> {
   const send = sender(scene);
   let sent = 0;
   await inParallel(scene.callers, async () => {
@@ -103,7 +28,8 @@ async function fill(scene: Scene, count: number): Promise<void> {
   });
 }
 
-async function work(scene: Scene, count: number, handle = (): void => {}): Promise<void> {
+/** Handles `count` messages of that queue. */
+export async function work(scene: Scene, count: number, handle = (): void => {}): Promise<void> {
   const stop = new AbortController();
   let handled = 0;
   const handleAndCount = (): void => {
@@ -113,8 +39,8 @@ async function work(scene: Scene, count: number, handle = (): void => {}): Promi
   await worker(scene, 'in').consume(handleAndCount, { signal: stop.signal });
 }
 
-/** Its client does not log each failure. */
-function deadLetters(scene: Scene, count: number): Promise<void> {
+/** Fails `count` messages of that queue. Its client does not log each failure. */
+export function deadLetters(scene: Scene, count: number): Promise<void> {
   const logger = { info() {}, warn() {}, error() {} };
   const queen = new scene.sdk.Queen({ urls: scene.urls, handleSignals: false, logger });
   scene.stage.defer(() => queen.close());
@@ -123,32 +49,8 @@ function deadLetters(scene: Scene, count: number): Promise<void> {
   });
 }
 
-function pushFile(
-  name: string,
-  head: string,
-  row: (entity: string, filling: string) => string,
-): Feature {
-  const measure = bulk(async ({ stage, urls, payload, entities }, count) => {
-    const file = join(stage.folder(), name);
-    writeFileSync(
-      file,
-      head + times(count, (i) => row(`e${i % entities}`, payload.filling)).join('\n'),
-    );
-    const args = ['push', 'in', file, '--partition-key', 'entity', '--url', urls.join()];
-    return async () => {
-      const child = stage.spawn(process.execPath, [
-        join(stage.checkout, 'scripts/queen-ts.mjs'),
-        ...args,
-      ]);
-      const [code] = (await once(child, 'exit')) as [number];
-      if (code !== 0) throw new Error(`queen-ts push has ended with ${code}`);
-    };
-  });
-  return { beside: 'send', ratioMin: 0.7, measure };
-}
-
-/** By name. */
-export const FEATURES: Readonly<Record<string, Feature>> = {
+/** `message` and `send` are what most others are compared with. */
+export const SDK: Features = {
   message: {
     measure: arrivals((scene, arrive) => consume(scene, 'in', arrive).then(() => sender(scene))),
   },
@@ -303,8 +205,4 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     },
   },
   send: { measure: bulk(async (scene, count) => () => fill(scene, count)) },
-  'push-csv': pushFile('rows.csv', 'entity,filling\n', (entity, filling) => `${entity},${filling}`),
-  'push-jsonl': pushFile('rows.jsonl', '', (entity, filling) =>
-    JSON.stringify({ entity, filling }),
-  ),
 };
