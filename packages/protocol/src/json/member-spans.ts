@@ -40,9 +40,9 @@ export class MemberSpans {
     this.#names = names;
     this.#pivot = pivot;
     // Many requests make several of these, and a typed array costs ten times as much to make.
-    this.starts = new Array<number>(names.count).fill(ABSENT);
-    this.ends = new Array<number>(names.count).fill(0);
-    this.hasEscape = new Array<number>(names.count).fill(0);
+    this.starts = names.zeros.map(() => ABSENT);
+    this.ends = names.zeros.slice();
+    this.hasEscape = names.zeros.slice();
   }
 
   /** Forgets everything. To be called before the scanner gets other bytes. */

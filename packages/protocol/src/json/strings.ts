@@ -92,17 +92,16 @@ function unquoted(json: string): string {
 
 /** Member names of one kind of object, as the scanner matches them. */
 export class NameSet {
+  /** One for each name, to copy from. */
+  readonly zeros: readonly number[];
   readonly #names: readonly Uint8Array[];
   readonly #scratch: Uint8Array;
 
   /** Names are ASCII. */
   constructor(names: readonly string[]) {
+    this.zeros = names.map(() => 0);
     this.#names = names.map((name) => Uint8Array.from(name, (char) => char.charCodeAt(0)));
     this.#scratch = new Uint8Array(6 * Math.max(0, ...names.map((name) => name.length)));
-  }
-
-  get count(): number {
-    return this.#names.length;
   }
 
   /** Returns the position in the set of the scanner's last member name, or -1. */
