@@ -90,6 +90,7 @@ export type {
   TaskOptions,
   TaskRef,
   TaskSubmitOptions,
+  CallOptions,
   TaskWorker,
   ThreadOptions,
   WorkOptions,

@@ -3,7 +3,7 @@
 import { task } from '@queen-ts/client';
 import { describe, expect, test } from 'vitest';
 import { untilAborted } from '../sdk/job-scene.ts';
-import { start, stateOf } from './sdk-scene.ts';
+import { start, stateOf, stepsOf } from './sdk-scene.ts';
 
 describe.each([
   ['independent', {}],
@@ -92,3 +92,53 @@ describe('a cancellation that comes late', () => {
     expect(await stateOf(job)).toBe('cancelled');
   });
 });
+
+describe('a step that follows a failure', () => {
+  async function cancelled(compensate) {
+    const { queen, clock } = await start();
+    const undo = task('undo', { run: (_, { step }) => step.sleep('slow', '10s') });
+    const flow = task('flow', {
+      retries: 0,
+      async run(_, { step }) {
+        try {
+          await step.run('ship', fail);
+        } catch (error) {
+          await compensate(step, undo);
+          throw error;
+        }
+      },
+    });
+    void queen.work([flow, undo]);
+    const job = await queen.submit(flow, null);
+    await clock.advance(1);
+    await job.cancel();
+    await clock.advance(60_000);
+    return [await stateOf(job), ...(await stepsOf(job)).filter((it) => / refund/.test(it))];
+  }
+  const refund = (step, options?) =>
+    step.run('refund', ({ attempt }) => attempt === 1 && fail(), {
+      retries: 1,
+      backoff: '10s',
+      ...options,
+    });
+
+  test('outlasts a cancellation', async () => {
+    expect(await cancelled((step) => refund(step))).toEqual(['failed', 'run refund completed']);
+  });
+
+  test('outlasts it with its child', async () => {
+    const end = await cancelled((step, undo) => step.call('refund', undo, null));
+    expect(end).toEqual(['failed', 'call refund completed']);
+  });
+
+  test.each([
+    ['says so', (step) => refund(step, { cancellable: true })],
+    ['is not the first', (step) => step.run('first', () => 1).then(() => refund(step))],
+  ])('shows as failed if it %s', async (_name, compensate) => {
+    expect(await cancelled(compensate)).toEqual(['cancelled', 'run refund failed']);
+  });
+});
+
+function fail() {
+  throw new Error('down');
+}

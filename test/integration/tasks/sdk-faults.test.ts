@@ -163,16 +163,28 @@ test('jobs whose histories exceed one response together are not given back', asy
   expect(order[0]).toBe('end');
 });
 
-test('a call that depends on a missing job fails its job, and says why', async () => {
+test.each([
+  ['a missing dependency', { dependsOn: ['gone'] }, /^job_not_found: .*"wrong".*gone/],
+  ['a deadlock', { dependsOn: ['own'] }, /^bad_request: .*"wrong"/],
+])('a call that is refused for %s rejects only its own step', async (_name, options, text) => {
   const { queen, clock } = await start();
-  let runs = 0;
   const flow = task('flow', {
-    run: (_input, { step }) => ++runs < 3 && step.call('late', child, 1, { dependsOn: ['gone'] }),
+    async run(_input, { step }) {
+      const calls = ['a', 'b', 'wrong', 'c', 'd'].map((name) =>
+        step.call(name, child, 1, name === 'wrong' ? options : {}),
+      );
+      const error = await Promise.all(calls).catch((it) => `${it.code}: ${it.message}`);
+      await Promise.allSettled(calls);
+      return step.run('undo', () => error);
+    },
   });
-  void queen.work(flow);
-  const job = await queen.submit(flow);
-  await clock.advance();
-  expect(await endOf(job)).toMatch(/^job_failed: .*job_not_found.*gone/);
+  void queen.work([flow, child]);
+  const job = await queen.submit(flow, null, { id: 'own' });
+  await clock.advance(1000);
+  expect(await endOf(job)).toMatch(text);
+  expect((await stepsOf(job)).filter((it) => !it.endsWith('completed'))).toEqual([
+    'call wrong failed',
+  ]);
 });
 
 test('a wake event from outside holds a slot for a minute at most', async () => {

@@ -22,7 +22,7 @@ import { NO_ROOM, NO_ROOM_RETRY_MS, RETRY_MS } from '../jobs/attempt.ts';
 import type { Attempt } from '../jobs/attempt.ts';
 import type { StepsRequest, StepsResponse } from '../jobs/jobs.ts';
 import type { Policy } from './definition.ts';
-import type { DeliveredJob, Port } from './port.ts';
+import type { DeliveredJob, Exchanged, Port, Refusal } from './port.ts';
 import { prepareQueue } from './queues.ts';
 
 /** How the JSON of these entries begins. */
@@ -96,19 +96,19 @@ export class Delivery implements Port {
     await this.#attempt!.host.pauses.after(error, [this.#message]);
   }
 
-  exchange(request: StepsRequest): Promise<StepsResponse | undefined> {
+  exchange(request: StepsRequest): Promise<Exchanged> {
     return request.suspend ? this.#suspend(request) : this.#send(request);
   }
 
   /** It takes the place of the ack, and ends the lease, so the acks of earlier messages go first. */
-  async #suspend(request: StepsRequest): Promise<StepsResponse | undefined> {
+  async #suspend(request: StepsRequest): Promise<Exchanged> {
     const { host, claim } = this.#attempt!;
     await this.#attempt!.storeProgress();
     const item = { ...ackItem(this.#message, 'retry', undefined), leaseId: claim.token };
-    const send = (): Promise<StepsResponse | undefined> =>
+    const send = (): Promise<Exchanged> =>
       claim.holder!.whenAcked().then(() => this.#send(request));
-    const response = await host.claims.settle([item], send, (it) => it?.status === 'suspended');
-    if (response?.status === 'suspended') claim.isReleased = claim.isReleaseConfirmed = true;
+    const response = await host.claims.settle([item], send, (it) => it.status === 'suspended');
+    if (response.status === 'suspended') claim.isReleased = claim.isReleaseConfirmed = true;
     return response;
   }
 
@@ -147,7 +147,7 @@ export class Delivery implements Port {
   }
 
   /** A step whose result is dropped runs again, so its job stays with this worker until there is room. */
-  async #send(request: StepsRequest): Promise<StepsResponse | undefined> {
+  async #send(request: StepsRequest): Promise<Exchanged> {
     const { host, claim } = this.#attempt!;
     const { entries, suspend } = request;
     const isHeld = (): boolean => !host.isStopping && claim.isHeld;
@@ -166,21 +166,25 @@ export class Delivery implements Port {
     }
   }
 
-  #onRefusal(cause: QueenError, { entries }: StepsRequest): undefined {
+  #onRefusal(cause: QueenError, { entries }: StepsRequest): Refusal {
     const { code, status, retryable, outcomeKnown } = cause;
     const text = "the job's steps were not stored";
-    // It may be a dependency of a child that is missing.
-    const isWrongCall = code === 'job_not_found' && entries.some((it) => it.startsWith(CALL_ENTRY));
-    if (code === 'job_not_held' || (code === 'job_not_found' && !isWrongCall)) {
+    const hasCall = entries.some((it) => it.startsWith(CALL_ENTRY));
+    // It may be a dependency of a child that is missing. If not, the next request says so.
+    if (code === 'job_not_held' || (code === 'job_not_found' && !hasCall)) {
       this.#attempt!.claim.lose(leaseLost('the broker rejected the steps of a job'));
       throw GIVE_BACK;
     }
     const isTooLarge = code.endsWith('too_large') || (status === 413 && code !== 'history_full');
-    if (isTooLarge && entries.length > 0) return undefined;
-    if (code === 'history_full' || code === 'bad_request' || isWrongCall)
+    if (isTooLarge && entries.length > 0)
+      return { status: 'refused', code: 'payload_too_large', message: cause.message };
+    const isLasting = !isFull(cause) && !retryable && outcomeKnown;
+    if (hasCall && isLasting && code !== 'history_full' && status !== 401)
+      return { status: 'refused', code, message: cause.message };
+    if (code === 'history_full' || code === 'bad_request')
       throw Object.assign(new NonRetryableError(cause.message), { code });
     // Neither an outage nor a lack of room may use up the retries of a job.
-    if (!isFull(cause) && !retryable && outcomeKnown) throw new Error(text, { cause });
+    if (isLasting) throw new Error(text, { cause });
     this.#log('error', `${text}: ${cause.message}`);
     throw new RetryLaterError(isFull(cause) ? NO_ROOM_RETRY_MS : RETRY_MS, text, { cause });
   }

@@ -38,6 +38,8 @@ export interface Draft {
   readonly cancellable?: false;
   /** The error has asked for a later attempt, so it uses up no retry. */
   readonly postponed?: true;
+  /** The wait takes no event, and puts back the one that it has. */
+  readonly givenUp?: true;
   readonly steps?: readonly string[];
   readonly final?: boolean;
 }
@@ -59,6 +61,12 @@ export interface Cancellation {
   /** The steps that were waiting then, and the one that had completed last. */
   readonly rejected: readonly StepRecord[];
   readonly lastCompleted: StepRecord | undefined;
+}
+
+/** An event, and its position in the history. */
+interface Arrival {
+  readonly position: number;
+  readonly data: unknown;
 }
 
 /** What the history says about one step. */
@@ -83,6 +91,8 @@ export class StepRecord {
   end: Entry | undefined;
   /** Whether its child has ended as `failed`, so that it can be opened again. */
   isChildFailed = false;
+  /** The event that has ended a wait. */
+  taken: Arrival | undefined;
 
   constructor(entry: Entry) {
     this.name = entry.name!;
@@ -119,7 +129,7 @@ export class History {
   /** Waiting steps by the name of their event or the id of their child, and the events that none has taken. */
   #waits: Map<string, StepRecord[]> | undefined;
   #calls: Map<string, StepRecord[]> | undefined;
-  #events: Map<string, Entry[]> | undefined;
+  #events: Map<string, Arrival[]> | undefined;
 
   constructor(listener?: HistoryListener) {
     this.#listener = listener;
@@ -141,7 +151,9 @@ export class History {
     const endCount = this.#endCount;
     this.length += 1;
     this.#expire(entry);
-    if (kind === 'run' || kind === 'sleep' || kind === 'wait' || kind === 'call') this.#step(entry);
+    if (entry.givenUp) this.#giveUp(entry);
+    else if (kind === 'run' || kind === 'sleep' || kind === 'wait' || kind === 'call')
+      this.#step(entry);
     else if (kind === 'event') this.#event(entry);
     else if (kind === 'child') this.#child(entry);
     else if (kind === 'cancel') this.#cancel(entry);
@@ -175,7 +187,7 @@ export class History {
     if (entry.kind === 'run' ? entry.dueMs === undefined : error !== undefined)
       return this.#end(record, entry, entry.result, error);
     const early = entry.kind === 'wait' ? take(this.#events, entry.event!) : undefined;
-    if (early !== undefined) return this.#end(record, entry, early.data ?? null);
+    if (early !== undefined) return this.#take(record, entry, early);
     record.state = 'waiting';
     record.error = error;
     if (error !== undefined && !entry.postponed) record.failures += 1;
@@ -186,10 +198,34 @@ export class History {
   }
 
   #event(entry: Entry): void {
-    const record = this.#waits?.get(entry.event!)?.[0];
     if (entry.event === WAKE_EVENT) this.lingerMs = Math.min(Number(entry.data), LINGER_MS_MAX);
-    else if (record === undefined) put((this.#events ??= new Map()), entry.event!, entry);
-    else this.#end(record, entry, entry.data ?? null);
+    else this.#offer(entry, { position: this.length, data: entry.data ?? null });
+  }
+
+  #offer(entry: Entry, arrival: Arrival): void {
+    const record = this.#waits?.get(entry.event!)?.[0];
+    const kept = this.#events?.get(entry.event!);
+    if (record !== undefined) this.#take(record, entry, arrival);
+    else if (kept !== undefined) insertSorted(kept, arrival, ({ position }) => position);
+    else (this.#events ??= new Map()).set(entry.event!, [arrival]);
+  }
+
+  #take(record: StepRecord, entry: Entry, arrival: Arrival): void {
+    record.taken = arrival;
+    this.#end(record, entry, arrival.data);
+  }
+
+  /** It ends the wait, also for a second time, unless a timeout or a cancellation was faster. */
+  #giveUp(entry: Entry): void {
+    let record = this.steps.get(entry.name!);
+    if (record === undefined) this.steps.set(entry.name!, (record = new StepRecord(entry)));
+    const { taken, end } = record;
+    if (end !== undefined && taken === undefined) return this.#listener?.onStep(record);
+    this.#stopWaiting(record);
+    record.entry = entry;
+    record.taken = undefined;
+    this.#end(record, entry, undefined);
+    if (taken !== undefined) this.#offer(entry, taken);
   }
 
   #child(entry: Entry): void {
@@ -223,7 +259,8 @@ export class History {
     for (const name of this.#failedSteps ?? []) {
       const record = this.steps.get(name);
       if (record === undefined || record.state === 'waiting') continue;
-      Object.assign(record, { state: 'due', failures: 0, end: undefined, result: undefined });
+      Object.assign(record, { state: 'due', failures: 0 });
+      record.end = record.result = record.taken = undefined;
     }
     this.#failedSteps = undefined;
     this.retryCount += 1;

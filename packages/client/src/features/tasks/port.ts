@@ -28,13 +28,23 @@ export interface DeliveredJob {
   readonly traceContext: MessageHeaders | undefined;
 }
 
+/** Nothing was stored, because an entry is too large or is a call that cannot be made. */
+export interface Refusal {
+  readonly status: 'refused';
+  readonly code: string;
+  readonly message: string;
+}
+
+/** What a request comes to. */
+export type Exchanged = StepsResponse | Refusal;
+
 /** What lasts as long as one delivery. */
 export interface Port {
   readonly job: DeliveredJob;
   readonly isStopping: boolean;
   listener: AttemptListener | undefined;
-  /** Resolves with undefined if an entry is too large. Any other refusal rejects, with the error that ends the attempt. */
-  exchange(request: StepsRequest): Promise<StepsResponse | undefined>;
+  /** A refusal that is not due to one entry rejects, with the error that ends the attempt. */
+  exchange(request: StepsRequest): Promise<Exchanged>;
   /** Waits until it is known whether the lease still holds. Undefined when that is known now. */
   confirm?(): Promise<void> | undefined;
   progress(value: unknown): PromiseLike<void>;

@@ -12,6 +12,8 @@ import type {
   StepKind,
   StepRecord,
 } from './history.ts';
+import { StepPromise, Waits } from './waits.ts';
+import type { Wait } from './waits.ts';
 
 /**
  * A step has failed for good, or its job was cancelled. It has the `name`, `message` and `code` of the original error,
@@ -45,12 +47,11 @@ export class Step {
   /** Begins an attempt, which leads to {@link Replay.write}. */
   readonly start: (step: Step) => void;
   readonly isCancellable: boolean;
-  /** Its type is spelt out, since a user's compiler may target a library without `PromiseWithResolvers`. */
-  readonly outcome: {
-    readonly promise: Promise<unknown>;
-    readonly resolve: (result: unknown) => void;
-    readonly reject: (error: unknown) => void;
-  } = Promise.withResolvers();
+  readonly promise: Promise<unknown>;
+  resolve!: (result: unknown) => void;
+  reject!: (error: unknown) => void;
+  /** It stands between the step of a wait and the code. */
+  wait: Wait | undefined;
   record: StepRecord | undefined;
   /** It fails the step, unless an attempt that is running succeeds. */
   cancellation: Cancellation | undefined;
@@ -63,11 +64,31 @@ export class Step {
     this.name = name;
     this.kind = kind;
     this.start = start;
+    this.promise = new StepPromise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
   }
+
+  get isGivenUp(): boolean {
+    return (this.draft?.givenUp ?? this.record?.entry.givenUp) === true;
+  }
+}
+
+/** What a step is asked for with, beside its kind and name. */
+export interface Asked {
+  readonly start: Step['start'];
+  readonly isCancellable?: boolean | undefined;
+  readonly wait?: Wait;
 }
 
 function orderOf({ record }: Step): number {
   return record!.order;
+}
+
+/** A loop that tries a step again after each failure must not outlast a cancellation. */
+function callsForCompensation({ record, isCancellable }: Step): boolean {
+  return isCancellable && record!.error !== undefined && record!.cancellation === undefined;
 }
 
 /** One run of a task's code. */
@@ -78,6 +99,7 @@ export class Replay implements HistoryListener {
   readonly drafted = new Set<Step>();
   /** The steps whose outcome the code has not got, by name. */
   readonly open = new Map<string, Step>();
+  readonly waits: Waits = new Waits();
   /** Those of them that have ended, in the order of the history. */
   readonly #ended: Step[] = [];
   /** For every name so far: the highest count that it has got. */
@@ -86,14 +108,25 @@ export class Replay implements HistoryListener {
   #latest: Step[] = [];
   /** The cancellation that the code has reacted to. Further steps compensate, and are not rejected. */
   #answered: Cancellation | undefined;
+  /** Whether the code is reacting to the failure of a step that was no compensation. */
+  #isCompensating = false;
 
   /** Whether the code has asked for no step since it last got an outcome. */
   get isSilent(): boolean {
     return this.#latest.length > 0;
   }
 
-  /** Throws if the history has a step of another kind under this name. */
-  ask(kind: StepKind, given: string, start: Step['start'], isCancellable = true): Step {
+  /** Throws if the history has a step of another kind under this name, or if an event could get lost. */
+  ask(kind: StepKind, given: string, asked: Asked): Step {
+    const { start, wait } = asked;
+    if (this.#latest.length > 0) {
+      // A rejection may have gone to the loser of a race, so it counts only if this step directly follows it.
+      this.#answered = this.#latest.at(-1)!.record!.cancellation ?? this.#answered;
+      this.#isCompensating = this.#latest.some(callsForCompensation);
+      this.#latest = [];
+    }
+    const { isCancellable = !(this.#isCompensating && (kind === 'run' || kind === 'call')) } =
+      asked;
     const step = new Step(this.#uniqueName(given), kind, start, isCancellable);
     const record = this.history.steps.get(step.name);
     this.open.set(step.name, step);
@@ -101,10 +134,11 @@ export class Replay implements HistoryListener {
       throw new Error(
         `the step "${step.name}" is stored as a ${record.kind}, and is now a ${kind}: give the new step another name`,
       );
-    // A rejection may have gone to the loser of a race, so it counts only if this step directly follows it.
-    if (this.#latest.length > 0) {
-      this.#answered = this.#latest.at(-1)!.record!.cancellation ?? this.#answered;
-      this.#latest = [];
+    if (!wait?.isListenedTo) this.waits.onAsk();
+    if (wait !== undefined) {
+      this.waits.add(wait, step.name);
+      step.wait = wait;
+      wait.step = step;
     }
     const { cancellation } = this.history;
     if (cancellation !== undefined && isCancellable && this.#rejects(cancellation, kind))
@@ -137,6 +171,22 @@ export class Replay implements HistoryListener {
     this.write(step, { kind: 'run', name, error, ...(kind !== 'run' && { of: kind }), ...more });
   }
 
+  /** Queues the entries that give up lost waits. They go first, so that events keep their order. */
+  giveUpLostWaits(): void {
+    // An earlier run may have returned to such a wait.
+    const lost = this.canDeliver ? [] : (this.waits.inTheWay() as Step[]);
+    if (lost.length === 0) return;
+    const all = [...lost, ...this.drafted];
+    for (const step of lost) {
+      const { name, wait } = step;
+      step.draft = { kind: 'run', name, of: 'wait', event: wait!.event, givenUp: true };
+      step.text = JSON.stringify(step.draft);
+      this.due.delete(step);
+    }
+    this.drafted.clear();
+    for (const step of all) this.drafted.add(step);
+  }
+
   /** Whether {@link deliver} has a step. */
   get canDeliver(): boolean {
     return this.#ended.length > 0;
@@ -150,13 +200,14 @@ export class Replay implements HistoryListener {
     const step = this.#ended.shift()!;
     const record = step.record!;
     this.open.delete(step.name);
-    this.#latest.push(step);
-    if (record.error === undefined) step.outcome.resolve(record.result);
+    if (record.entry.givenUp) step.wait!.offer(undefined);
+    else if (record.error === undefined) step.resolve(record.result);
     else {
       // The code may await this step later, or never.
-      step.outcome.promise.catch(() => {});
-      step.outcome.reject(new StepError(record.error, step.name));
+      step.promise.catch(() => {});
+      step.reject(new StepError(record.error, step.name));
     }
+    if (!record.entry.givenUp) this.#latest.push(step);
     return record;
   }
 
@@ -209,11 +260,19 @@ export class Replay implements HistoryListener {
   }
 
   onStep(record: StepRecord): void {
-    const step = this.open.get(record.name);
+    const { name, entry } = record;
+    const step = this.open.get(name) ?? (entry.givenUp && (this.waits.stepNamed(name) as Step));
     if (step?.kind !== record.kind) return;
     step.record = record;
-    step.draft = undefined;
-    this.drafted.delete(step);
+    if (!step.draft?.givenUp || (record.end !== undefined && record.taken === undefined)) {
+      step.draft = undefined;
+      this.drafted.delete(step);
+    }
+    if (entry.givenUp) {
+      // It may have ended before, with an event.
+      if (this.#ended.includes(step)) this.#ended.splice(this.#ended.indexOf(step), 1);
+      this.open.set(name, step);
+    }
     if (record.state === 'due') this.due.add(step);
     else this.due.delete(step);
     if (record.end !== undefined) insertSorted(this.#ended, step, orderOf);

@@ -15,6 +15,7 @@ import { timelineOf } from './timeline.ts';
 
 const child = task('child');
 const signal = event('signal');
+const nth = (n) => (n === 0 ? signal : event(`signal ${n}`));
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 const never = new Promise(() => {});
 const WORKER_KINDS = ['run', 'sleep', 'wait', 'call', 'failure'];
@@ -171,9 +172,9 @@ const disturbances = (...more) =>
   fc.record({ faults: faultsOf(...more), turns: fc.array(fc.nat(1), { maxLength: 20 }) });
 const eventTimes = fc.array(ms, { maxLength: 3 });
 
-function jobWith(times) {
+function jobWith(times, eventOf = () => signal) {
   const job = new MemoryJob();
-  times.forEach((atMs, data) => job.at(atMs, { kind: 'event', event: 'signal', data }));
+  times.forEach((atMs, data) => job.at(atMs, { kind: 'event', event: eventOf(data).name, data }));
   return job;
 }
 
@@ -183,10 +184,12 @@ function codeOf(root, { seen = [], isSlow = false, world = { isHealed: false } }
     (_input, { step }) => {
       const own = [];
       seen.push(own);
+      let waitCount = 0;
       const leaf = ({ op, name, ms, failures }) => {
         const label = `${op} ${name}`;
         if (op === 'sleep') return step.sleep(label, ms);
-        if (op === 'wait') return step.waitForEvent(label, signal, { timeout: ms });
+        // These waits are inside functions, so each needs an event of its own.
+        if (op === 'wait') return step.waitForEvent(label, nth(waitCount++), { timeout: ms });
         if (op === 'call')
           return step.call(label, child, { ms, fails: failures === 3 && !world.isHealed });
         return step.run(label, async ({ attempt, idempotencyKey }) => {
@@ -218,7 +221,7 @@ function codeOf(root, { seen = [], isSlow = false, world = { isHealed: false } }
     };
 }
 
-const check = (property) => fc.assert(property, { numRuns: 150 });
+const check = (property, numRuns = 150) => fc.assert(property, { numRuns });
 
 test('a program that is killed and resumed gives the result of an undisturbed run', () =>
   check(
@@ -228,8 +231,8 @@ test('a program that is killed and resumed gives the result of an undisturbed ru
       disturbances(),
       fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
       async (root, times, disturbed, platform) => {
-        const expected = await play(jobWith(times), codeOf(root));
-        expect(await play(jobWith(times), codeOf(root), { ...disturbed, platform })).toEqual(
+        const expected = await play(jobWith(times, nth), codeOf(root));
+        expect(await play(jobWith(times, nth), codeOf(root), { ...disturbed, platform })).toEqual(
           expected,
         );
       },
@@ -243,7 +246,7 @@ test('every run sees the same outcomes in the same order, whenever steps end or 
       eventTimes,
       disturbances('cancel'),
       async (root, times, disturbed) => {
-        const [job, seen] = [jobWith(times), []];
+        const [job, seen] = [jobWith(times, nth), []];
         const end = await play(job, codeOf(root, { seen, isSlow: true }), disturbed);
         fc.pre(job.entries.some(({ name }) => name));
         expect(end.result).not.toBe('waits for ever');
@@ -276,6 +279,159 @@ test('retry() goes on at the steps that have failed, unless later ones have run'
       expect(results()).toEqual(expect.arrayContaining(before));
     }),
   ));
+
+const COUNT = 3;
+const checked = event('signal', {
+  '~standard': { version: 1, vendor: 'test', validate: async (value) => ({ value }) },
+});
+const nap = (step) => step.sleep('nap', 7);
+
+/** Each takes {@link COUNT} events. `remind` is a step during which events arrive. */
+const LISTENERS = {
+  async 'a race in a loop'(step, remind, wait) {
+    for (const got = []; ; await remind()) {
+      const data = await Promise.race([wait(), nap(step)]);
+      if (data !== undefined && got.push(data) === COUNT) return got;
+    }
+  },
+  async 'a race with a mapped sleep first'(step, remind, wait) {
+    for (const got = []; ; await remind()) {
+      const data = await Promise.any([nap(step).then(() => 'late'), wait()]);
+      if (data !== 'late' && got.push(data) === COUNT) return got;
+    }
+  },
+  async 'a wait that is awaited later'(_step, remind, wait) {
+    for (const got = []; ;) {
+      const early = wait();
+      await remind();
+      if (got.push(await early) === COUNT) return got;
+    }
+  },
+  async 'a kept promise'(step, remind, wait) {
+    for (let got = [], kept = wait(); ; await remind()) {
+      const data = await Promise.race([kept, nap(step)]);
+      if (data !== undefined && got.push(data) === COUNT) return got;
+      if (data !== undefined) kept = wait();
+    }
+  },
+  async 'a race that has ended before it begins'(step, remind, wait) {
+    const [lost, over] = [wait(), nap(step)];
+    await over;
+    await remind();
+    await Promise.race([over, lost]);
+    return [await wait(), await wait(), await wait()];
+  },
+  async 'all of two waits, after a race'(step, remind, wait) {
+    const first = await Promise.race([wait(), nap(step)]);
+    await remind();
+    const two = await Promise.all([wait(), wait()]);
+    return first === undefined ? [...two, await wait()] : [first, ...two];
+  },
+  async 'a return to a wait that was given up'(step, remind, wait) {
+    const kept = wait();
+    const first = await Promise.race([kept, nap(step)]);
+    await remind();
+    const two = [await wait(), await wait()];
+    return first === undefined ? [...two, await kept] : [await kept, ...two];
+  },
+  async 'a race of two waits'(_step, remind, wait) {
+    const [one, two] = [wait(), wait()];
+    const first = await Promise.race([one, two]);
+    await remind();
+    return [first, await wait(), await wait()];
+  },
+  async 'all with a step that fails'(step, remind, wait) {
+    const failing = step.run('no', () => Promise.reject(new Error('no')), { retries: 0 });
+    await failing.catch(() => {});
+    await Promise.all([failing, wait()]).catch(() => {});
+    await remind();
+    return Promise.all([wait(), wait(), wait()]);
+  },
+};
+
+/** The steps of a listener. Its reminder lets 5 ms pass. */
+function listening(job, listen, given = signal) {
+  return (life) =>
+    (_, { step }) => {
+      const remind = () =>
+        step.run('remind', () => {
+          job.clockMs += 5;
+          while (job.future[0]?.atMs <= job.clockMs) job.append(job.future.shift().entry);
+        });
+      return listen(step, remind, () => step.waitForEvent('approval', given), life);
+    };
+}
+
+const arrivals = fc
+  .array(ms, { minLength: COUNT, maxLength: COUNT })
+  .map((it) => it.toSorted((a, b) => a - b));
+
+test.each(Object.keys(LISTENERS))('each event is given once and in order with %s', (form) =>
+  check(
+    fc.asyncProperty(
+      arrivals,
+      disturbances(),
+      fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
+      fc.constantFrom(signal, checked),
+      async (times, disturbed, platform, given) => {
+        const job = jobWith(times);
+        const listen = LISTENERS[form];
+        // A loop that has lost an event would never end.
+        const code = listening(
+          job,
+          (...args) => Promise.race([listen(...args), args[0].sleep('end', 500)]),
+          given,
+        );
+        expect(await play(job, code, { ...disturbed, platform })).toEqual({ result: [0, 1, 2] });
+        expect(await play(job, code)).toEqual({ result: [0, 1, 2] });
+      },
+    ),
+    40,
+  ),
+);
+
+test('a deploy that adds or removes the race loses no event', () =>
+  check(
+    fc.asyncProperty(arrivals, disturbances(), fc.nat(1), async (times, disturbed, first) => {
+      const job = jobWith(times);
+      const forms = [LISTENERS['a race in a loop'], LISTENERS['a wait that is awaited later']];
+      const listen = (step, remind, wait, life) =>
+        forms[life < 2 ? first : 1 - first](step, remind, wait);
+      expect(await play(job, listening(job, listen), disturbed)).toEqual({ result: [0, 1, 2] });
+    }),
+  ));
+
+test.each([
+  ['then()', (step, wait) => [wait().then((it) => it), nap(step)]],
+  ['finally()', (step, wait) => [wait().finally(() => {}), nap(step)]],
+  ['a function around the wait', (step, wait) => [(async () => await wait())(), nap(step)]],
+  ['a function around the sleep', (step, wait) => [wait(), (async () => await nap(step))()]],
+  ['all() inside it', (step, wait) => [Promise.all([wait(), 1]), nap(step)]],
+])('a race that is hidden by %s fails the job with the cure', async (_name, members) => {
+  for (const atMs of [10, 30]) {
+    const job = jobWith([atMs]);
+    const listen = async (step, remind, wait) => {
+      for (let i = 0; i < 9; i += 1, await remind()) await Promise.race(members(step, wait));
+    };
+    expect(await play(job, listening(job, listen))).toEqual({
+      status: 'dlq',
+      error: expect.stringMatching(/"approval#2".*"approval".*timeout/),
+    });
+  }
+});
+
+test('a branch that only listens goes on beside other steps', async () => {
+  const job = jobWith([3, 12, 30]);
+  const listen = async (step, remind, wait) => {
+    const got = [];
+    void (async () => {
+      for (;;) got.push(await wait());
+    })();
+    for (let i = 0; i < 4; i += 1) await remind().then(() => nap(step));
+    return got;
+  };
+  expect(await play(job, listening(job, listen))).toEqual({ result: [0, 1, 2] });
+});
 
 const STEPS = ['run 1', 'run 2', 'run 3', 'run 4', 'sleep 1', 'sleep 2', 'call 1'];
 

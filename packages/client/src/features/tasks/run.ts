@@ -8,13 +8,12 @@ import { messageOf, QueenError } from '../../errors.ts';
 import { stringifyExact } from '../../input/exact-json.ts';
 import type { StandardSchema } from '../../input/schema.ts';
 import { SUSPENDED, TICK_MS } from '../jobs/attempt.ts';
-import type { StepsResponse } from '../jobs/jobs.ts';
 import { parseWith } from './definition.ts';
 import type { Definition } from './definition.ts';
 import type { Cancellation, Draft, Entry, StepKind } from './history.ts';
-import type { Port, Runtime } from './port.ts';
+import type { Exchanged, Port, Refusal, Runtime } from './port.ts';
 import { Replay, StepError } from './replay.ts';
-import type { Step } from './replay.ts';
+import type { Asked, Step } from './replay.ts';
 import { StepAttempt, StepMethods } from './steps.ts';
 import type { StepHost } from './steps.ts';
 import type { Steps, TaskContext } from './types.ts';
@@ -56,6 +55,8 @@ export class Run implements StepHost, AttemptListener {
   /** The code has blocked the process, so the lease may have ended. */
   #doubt: Promise<void> | undefined;
   #isSettling = false;
+  /** It is halved after each refusal, until the step that causes it is sent alone. */
+  #entriesMax = ENTRIES_MAX;
   /** Whether the code has asked for a step or has ended since the latest request to suspend. */
   #hasMoved = false;
   #mayWake = false;
@@ -88,12 +89,12 @@ export class Run implements StepHost, AttemptListener {
     return promise;
   }
 
-  ask(kind: StepKind, name: string, start: Step['start'], isCancellable = true): Step | undefined {
+  ask(kind: StepKind, name: string, asked: Asked): Step | undefined {
     if (this.#outcome !== undefined) return undefined;
     this.#hasMoved = true;
     this.#settle();
     try {
-      const step = this.replay.ask(kind, name, start, isCancellable);
+      const step = this.replay.ask(kind, name, asked);
       if (this.port !== undefined && this.port.job.key === undefined)
         throw new Error(
           `the step "${name}" needs a job, and this is a plain message: send it with queen.submit()`,
@@ -132,7 +133,7 @@ export class Run implements StepHost, AttemptListener {
     const { length, retryCount } = history;
     const response = await this.#exchange([], [], 'exclusive');
     this.#endRequest();
-    if (response === undefined || this.#halt !== undefined) {
+    if (response === undefined || response.status === 'refused' || this.#halt !== undefined) {
       this.#halt!.isOver = true;
     } else if (!this.#hasBegun) {
       // A first step may have been cut off, and must be compensated. Code that takes only its input has none.
@@ -183,6 +184,7 @@ export class Run implements StepHost, AttemptListener {
   #onSettled(): void {
     const { replay } = this;
     this.#isSettling = false;
+    replay.waits.turn += 1;
     const isLive = this.port !== undefined && this.#request !== 'exclusive';
     if (isLive && (this.#outcome ?? this.#halt) === undefined) {
       for (const step of replay.due) this.#start(step);
@@ -229,9 +231,10 @@ export class Run implements StepHost, AttemptListener {
     const steps: Step[] = [];
     let suspend = this.#isIdle;
     let length = 0;
+    if ((this.#outcome ?? this.#halt) === undefined) replay.giveUpLostWaits();
     for (const step of drafted) {
       length += step.text.length;
-      if (steps.length === ENTRIES_MAX || (length > LENGTH_MAX && steps.length > 0)) break;
+      if (steps.length === this.#entriesMax || (length > LENGTH_MAX && steps.length > 0)) break;
       steps.push(step);
       suspend &&= replay.isWait(step.draft!);
     }
@@ -245,17 +248,17 @@ export class Run implements StepHost, AttemptListener {
       this.#mayWake = true;
       return this.#detach().resolve(SUSPENDED);
     }
-    if (response === undefined && steps.length > 0) this.#onRefused(steps);
+    if (response?.status === 'refused') this.#onRefused(steps, response);
     if (history.cancellation !== cancellation) this.#onCancel(history.cancellation);
   }
 
-  /** Adds what the response has to the history. Undefined after a refusal. The caller ends the request. */
+  /** Adds what the response has to the history. Undefined if the run has halted. The caller ends the request. */
   async #exchange(
     drafts: readonly Draft[],
     entries: readonly string[],
     kind: 'plain' | 'exclusive',
     suspend = false,
-  ): Promise<StepsResponse | undefined> {
+  ): Promise<Exchanged | undefined> {
     const { replay } = this;
     const { history } = replay;
     const port = this.port!;
@@ -267,7 +270,7 @@ export class Run implements StepHost, AttemptListener {
     this.#request = kind;
     try {
       const response = await port.exchange({ from: history.length, entries, dueMs, suspend });
-      if (response === undefined) return undefined;
+      if (response.status === 'refused') return response;
       this.#clockMs = response.clockMs;
       if (response.entries !== undefined) this.#add(response.entries as Entry[]);
       else if (response.status === 'stored' || response.status === 'suspended') {
@@ -277,7 +280,8 @@ export class Run implements StepHost, AttemptListener {
       while (history.length < response.length && response.status !== 'suspended') {
         const page = await port.exchange({ from: history.length, entries: [], suspend: false });
         // It has no entries if those of other jobs have filled the response.
-        if (page?.entries === undefined || page.length <= history.length) throw GIVE_BACK;
+        if (page.status === 'refused' || !page.entries || page.length <= history.length)
+          throw GIVE_BACK;
         if (this.#halt?.error === GIVE_BACK && page.entries.length === 0) throw GIVE_BACK;
         this.#add(page.entries as Entry[]);
       }
@@ -300,15 +304,19 @@ export class Run implements StepHost, AttemptListener {
     for (const entry of entries) this.replay.history.add(entry);
   }
 
-  /** Unless the run has halted, the longest entry is over the broker's limit. */
-  #onRefused(steps: readonly Step[]): void {
-    const step = steps.reduce((a, b) => (b.text.length > a.text.length ? b : a));
+  #onRefused(steps: readonly Step[], { code, message: cause }: Refusal): void {
+    this.#entriesMax = steps.length > 1 ? steps.length >> 1 : ENTRIES_MAX;
+    if (steps.length > 1) return;
+    const step = steps[0]!;
     const what = step.kind === 'call' ? 'input' : 'result';
-    const message = `the ${what} of the step "${step.name}" is too large: use a reference to the data`;
-    const error = { name: 'StepError', message, code: 'payload_too_large' };
-    if (this.#halt === undefined && step.draft?.error === undefined) this.replay.fail(step, error);
-    else if (this.#halt === undefined) this.#stop(new NonRetryableError(message));
-    else if (steps.every((it) => it.draft?.kind === 'run')) this.replay.drafted.clear();
+    const message =
+      code === 'payload_too_large'
+        ? `the ${what} of the step "${step.name}" is too large: use a reference to the data`
+        : `the step "${step.name}" is refused: ${cause.replace(/^children\[0\]: /, '')}`;
+    if (step.draft?.error === undefined)
+      return this.replay.fail(step, { name: 'StepError', message, code });
+    this.replay.drafted.delete(step);
+    this.#stop(new NonRetryableError(message));
   }
 
   #onCancel(cancellation: Cancellation | undefined): void {

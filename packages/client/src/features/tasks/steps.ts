@@ -21,8 +21,16 @@ import type { Definition, Retries } from './definition.ts';
 import type { Draft, StepFailure, StepKind } from './history.ts';
 import type { Port, Runtime } from './port.ts';
 import { StepError } from './replay.ts';
-import type { Replay, Step } from './replay.ts';
-import type { Duration, StepContext, StepOptions, TaskEvent, TaskSubmitOptions } from './types.ts';
+import type { Asked, Replay, Step } from './replay.ts';
+import type {
+  CallOptions,
+  Duration,
+  StepContext,
+  StepOptions,
+  TaskEvent,
+  TaskSubmitOptions,
+} from './types.ts';
+import { Wait } from './waits.ts';
 
 /** Of the message and the stack of a stored error. */
 const TEXT_LENGTH_MAX = 2048;
@@ -40,12 +48,7 @@ export interface StepHost {
   /** Defined whenever a step starts. */
   readonly port: Port | undefined;
   /** Undefined if the run cannot go on. */
-  ask(
-    kind: StepKind,
-    name: string,
-    start: Step['start'],
-    isCancellable?: boolean,
-  ): Step | undefined;
+  ask(kind: StepKind, name: string, asked: Asked): Step | undefined;
   begin(attempt: StepAttempt): void;
   end(attempt: StepAttempt): void;
 }
@@ -107,23 +110,27 @@ export class StepMethods {
       if (typeof fn !== 'function')
         throw invalidArgument('pass a function, such as () => charge(order), and not its result');
       if (options !== undefined) checkOptions('step.run()', options, STEP_OPTIONS);
-      const { cancellable = true } = options ?? {};
-      if (typeof cancellable !== 'boolean')
-        throw invalidArgument('cancellable must be true or false');
+      const isCancellable = readCancellable(options?.cancellable);
       const { policy } = this.#host.definition;
       const retries = options === undefined ? policy : readRetries(options, policy);
       const start = (step: Step): void => void this.#attempt(step, fn, retries);
-      return promiseOf(this.#ask('run', name, start, cancellable));
+      return promiseOf(this.#ask('run', name, { start, isCancellable }));
     } catch (error) {
       return refuse(name, error);
     }
   }
 
-  call(name: string, task: unknown, input: unknown, options?: TaskSubmitOptions): Promise<unknown> {
+  call(name: string, task: unknown, input: unknown, given?: CallOptions): Promise<unknown> {
     try {
+      let options = given;
+      if (given?.cancellable !== undefined) {
+        const { cancellable: _, ...rest } = given;
+        options = rest;
+      }
+      const isCancellable = readCancellable(given?.cancellable);
       const child = definitionOf('step.call()', task);
       const start = (step: Step): void => void this.#submit(step, child, input, options);
-      return promiseOf(this.#ask('call', name, start));
+      return promiseOf(this.#ask('call', name, { start, isCancellable }));
     } catch (error) {
       return refuse(name, error);
     }
@@ -138,7 +145,7 @@ export class StepMethods {
           : readMs('the time of a sleep', typeof until === 'number' ? Math.max(0, until) : until);
       const start = (step: Step): void =>
         replay.write(step, { kind: 'sleep', name: step.name, delayMs });
-      return promiseOf(this.#ask('sleep', name, start));
+      return promiseOf(this.#ask('sleep', name, { start }));
     } catch (error) {
       return refuse(name, error);
     }
@@ -154,33 +161,24 @@ export class StepMethods {
       checkOptions('step.waitForEvent()', options, ['timeout']);
       const { timeout } = options;
       const delayMs = timeout === undefined ? undefined : readMs('timeout', timeout);
-      const step = this.#ask('wait', name, (it) =>
-        this.#host.replay.write(it, { kind: 'wait', name: it.name, event, delayMs }),
+      const host = this.#host;
+      const start = (it: Step): void =>
+        host.replay.write(it, { kind: 'wait', name: it.name, event, delayMs });
+      const follow = (step: Step | undefined): void => void (step && passOn(step, schema));
+      const wait: Wait = new Wait(host.replay.waits, event, () =>
+        follow(host.ask('wait', name, { start, wait })),
       );
-      if (schema === undefined) return promiseOf(step);
-      const parsed = promiseOf(step).then(async (data) => {
-        try {
-          return data === undefined ? data : await parseWith(schema, data);
-        } catch (error) {
-          throw new StepError(failureOf(error), step!.name);
-        }
-      });
-      parsed.catch(() => {});
-      return parsed;
+      follow(this.#ask('wait', name, { start, wait }));
+      return wait.promise;
     } catch (error) {
       return refuse(name, error);
     }
   }
 
-  #ask(
-    kind: StepKind,
-    name: string,
-    start: Step['start'],
-    isCancellable?: boolean,
-  ): Step | undefined {
+  #ask(kind: StepKind, name: string, asked: Asked): Step | undefined {
     if (this.#host.runtime.scope.getStore() === this.#inside)
       throw invalidArgument('it is inside another step: move it out, or call a task that has it');
-    return this.#host.ask(kind, readName('a step', name), start, isCancellable);
+    return this.#host.ask(kind, readName('a step', name), asked);
   }
 
   async #attempt(step: Step, fn: StepFunction, retries: Retries): Promise<void> {
@@ -253,13 +251,32 @@ export class StepMethods {
       if (job.validation !== undefined) await job.validation;
       const preparation = port.prepare(child.policy);
       if (preparation !== undefined) await preparation;
-      const entry = `{"kind":"call","name":${JSON.stringify(name)},"job":${text}}`;
+      const spared = step.isCancellable ? '' : ',"cancellable":false';
+      const entry = `{"kind":"call","name":${JSON.stringify(name)}${spared},"job":${text}}`;
       host.replay.write(step, { kind: 'call', name }, entry);
     } catch (error) {
       host.replay.fail(step, failureOf(error));
     }
     host.end(attempt);
   }
+}
+
+/** Offers the outcome of a step to its wait. */
+async function passOn(step: Step, schema: TaskEvent['schema']): Promise<void> {
+  const wait = step.wait!;
+  let outcome: Parameters<Wait['offer']>[0];
+  try {
+    const data = await step.promise;
+    outcome = { result: data === undefined || !schema ? data : await parseWith(schema, data) };
+  } catch (error) {
+    outcome = { error: step.record!.error ? error : new StepError(failureOf(error), step.name) };
+  }
+  if (wait.step === step) wait.offer(outcome);
+}
+
+function readCancellable(given: unknown): boolean | undefined {
+  if (given === undefined || typeof given === 'boolean') return given;
+  throw invalidArgument('cancellable must be true or false');
 }
 
 /** Throws `invalid_argument`. */
@@ -308,7 +325,7 @@ function encodeResult(value: unknown): string {
 }
 
 function promiseOf(step: Step | undefined): Promise<unknown> {
-  return step?.outcome.promise ?? new Promise(() => {});
+  return step?.promise ?? new Promise(() => {});
 }
 
 function refuse(name: unknown, cause: unknown): Promise<never> {

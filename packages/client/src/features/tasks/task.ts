@@ -64,17 +64,20 @@ export function task<
     readonly run: TaskCode<OutputOf<In>, Result>;
   },
 ): Task<InputOf<In>, Stored<OutputOf<Out, Result>>>;
-/** Without `input`, the type of the input is that of the first parameter of `run`. */
+/** Without `input`, the type of the input is that of the first parameter of `run`. Options before `run` may see `any`. */
 export function task<
-  Input = void,
+  // oxlint-disable-next-line typescript/no-explicit-any
+  Keyed = any,
   Out extends Maybe = undefined,
   Result extends InputOf<Out> = InputOf<Out>,
+  // The compiler reads the options in order, and settles `Keyed` at the first function that needs it.
+  Input = 0 extends 1 & Keyed ? void : Keyed,
 >(
   name: string,
-  options: TaskOptions<Input> & {
+  options: TaskOptions<Keyed> & {
     readonly input?: undefined;
     readonly output?: Out;
-    readonly run: TaskCode<Input, Result>;
+    readonly run: TaskCode<Input | Keyed, Result>;
   },
 ): Task<Input, Stored<OutputOf<Out, Result>>>;
 /** Without `run`, the task is a contract. `implement()`, or a worker in another language, supplies the code. */

@@ -15,11 +15,10 @@ import { QueenError } from '../../errors.ts';
 import { parseExact } from '../../input/exact-json.ts';
 import type { Platform, StepSupport } from '../../platform/platform.ts';
 import { SUSPENDED } from '../jobs/attempt.ts';
-import type { StepsResponse } from '../jobs/jobs.ts';
 import { memberOf } from '../jobs/values.ts';
 import { findDefinition } from './definition.ts';
 import type { Definition, Policy } from './definition.ts';
-import type { DeliveredJob, Port } from './port.ts';
+import type { DeliveredJob, Exchanged, Port } from './port.ts';
 import { Runs } from './runs.ts';
 import { failureOf } from './steps.ts';
 
@@ -125,7 +124,7 @@ class Server {
       isStopping: false,
       listener: undefined,
       trace: isTraced ? this.#trace.bind(this) : undefined,
-      exchange: (request) => this.#call<StepsResponse | undefined>('exchange', request),
+      exchange: (request) => this.#call<Exchanged>('exchange', request),
       prepare: (policy) => this.#call('prepare', policy),
       report: (step, error) => this.#call('report', step, packError(error)),
       progress: (value) => {

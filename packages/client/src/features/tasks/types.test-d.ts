@@ -21,7 +21,11 @@ const double = task('double', { run: (n: number) => ({ n: 2 * n, at: new Date() 
 const tick = task('tick', { run: async () => {} });
 const inferred = task('inferred', {
   run: (order: Order, { step }) => step.run('id', () => order.id),
+  partition: (order) => (expectTypeOf(order).toEqualTypeOf<Order>(), order.id),
+});
+const keyedFirst = task('keyed first', {
   partition: (order) => order.id,
+  run: (order: Order, { step }) => step.run('id', () => order.id),
 });
 
 const fulfil = task('fulfil', {
@@ -68,6 +72,9 @@ export async function callsFitTheirTask(queen: Queen, outbox: Outbox, order: Ord
   expectTypeOf(await queen.run(double, 1)).toEqualTypeOf<{ n: number; at: string }>();
   expectTypeOf(await queen.run(typed, order, { timeout: '1s' })).toEqualTypeOf<number>();
   expectTypeOf(await queen.run(inferred, order)).toEqualTypeOf<string>();
+  expectTypeOf(await queen.run(keyedFirst, order)).toEqualTypeOf<string>();
+  // @ts-expect-error The input has the wrong type.
+  await queen.run(keyedFirst, 1);
   await queen.run(tick);
   await job.sendEvent(approval, { by: 'ada' }, { id: 1 });
   await job.sendEvent(event('plain'));

@@ -135,9 +135,15 @@ export interface StepContext {
 
 /** Options of `step.run()`. */
 export interface StepOptions extends RetryOptions {
-  /** With `false`, a cancellation or the deadline neither aborts nor rejects the step. Use it for a compensation. */
+  /**
+   * With `false`, a cancellation or the deadline neither aborts nor rejects the step. Use it for a compensation.
+   * Default: false if the code starts it right after the failure of a step.
+   */
   readonly cancellable?: boolean | undefined;
 }
+
+/** Options of `step.call()`. */
+export interface CallOptions extends TaskSubmitOptions, Pick<StepOptions, 'cancellable'> {}
 
 /** Each step is known by its name, and a repeated name by its count. One that fails rejects with a `StepError`. */
 export interface Steps {
@@ -151,7 +157,7 @@ export interface Steps {
   call<Input, Output>(
     name: string,
     task: TaskRef<Input, Output>,
-    ...job: TaskArguments<NoInfer<Input>>
+    ...job: TaskArguments<NoInfer<Input>, CallOptions>
   ): Promise<Output>;
   sleep(name: string, until: Duration | Date): Promise<void>;
   /** Gives the oldest such event that no step has taken. */

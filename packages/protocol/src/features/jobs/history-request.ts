@@ -15,7 +15,7 @@ import { bytesIn, isOddlyNamed, readSources } from './request.ts';
 
 const BODY = new FieldNames(['jobs']);
 const WRITE = new FieldNames(['id', 'leaseId', 'receipt', 'from', 'entries', 'dueMs', 'suspend']);
-const ENTRY = new FieldNames(['kind', 'name', 'event', 'delayMs', 'job', 'final']);
+const ENTRY = new FieldNames(['kind', 'name', 'event', 'delayMs', 'job', 'final', 'cancellable']);
 const EVENT = new FieldNames(['name', 'data', 'id']);
 
 /** Ten years. */
@@ -94,7 +94,11 @@ function readEntry(source: JsonSource, jobs: JsonSource[]): SentEntry {
   if (kind === 'call') {
     if (!sent.has('job')) throw bad('job is missing: send the child, as in a submit');
     jobs.push(sent.source('job')!);
-    return { kind, json: encodeUtf8(JSON.stringify({ kind, name })), delayMs: undefined };
+    const cancellable = readBoolean(sent.get('cancellable') ?? true);
+    if (cancellable === undefined) throw bad('cancellable must be true or false');
+    const stored = JSON.stringify(cancellable ? { kind, name } : { kind, name, cancellable });
+    const entry = { kind, json: encodeUtf8(stored), delayMs: undefined } as const;
+    return cancellable ? entry : { ...entry, isSpared: true };
   }
   if (kind !== 'sleep' && !sent.has('delayMs')) return { kind: 'step', json, delayMs: undefined };
   const delayMs = readNumber(sent.get('delayMs')) ?? Infinity;

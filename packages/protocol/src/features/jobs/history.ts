@@ -15,6 +15,8 @@ export interface SentEntry {
   /** A JSON object. It points into its request. That of a `call` has yet to get the id of its child. */
   readonly json: Uint8Array;
   readonly delayMs: number | undefined;
+  /** A `call` whose child outlasts the cancellation of its parent. */
+  readonly isSpared?: true;
 }
 
 /** What the holder of job `id` adds to its history, of which it knows the entries before `from`. */

@@ -35,11 +35,12 @@ export function planCalls(
   const children = refusal ?? prepareChildren(context, command, job, group);
   if (children.kind === 'refused') return children;
   const { outcome, ids } = children.commit();
+  const calls = write.entries.filter(({ kind }) => kind === 'call');
   let linked = 0;
   ids.forEach((id, i) => {
     const child = jobs.get(nameJob(context, job.tenant, id))!;
     if (mayReopen(job, child, children.items[i]!)) reopen(context, child, children.items[i]!);
-    linked += Number(link(context, job, child));
+    linked += Number(link(context, job, child, calls[i]!.isSpared));
   });
   let next = 0;
   const entries = write.entries.map((it) => {
@@ -52,12 +53,17 @@ export function planCalls(
 }
 
 /** Returns false if the caller waits for this child already. The end of a finished one is told in the background too. */
-function link(context: PlanContext, { tenant, serial }: Job, child: Job): boolean {
+function link(
+  context: PlanContext,
+  { tenant, serial }: Job,
+  child: Job,
+  isSpared = false,
+): boolean {
   const { state } = context;
   const jobs = state.feature(Jobs);
   const key = sideKey(tenant, SIDE.WAITER, child.serial, serial);
   if (jobs.side.get(key) !== undefined) return false;
-  setSide(context, key, numbersKey());
+  setSide(context, key, isSpared ? numbersKey(1) : numbersKey());
   if (!jobs.isPending(child.serial))
     setSide(context, sideKey(tenant, SIDE.ENDED, child.serial), encodeUtf8(child.id), state.nowUs);
   return true;

@@ -8,7 +8,7 @@ import { requestCancellation } from '../cancellation/cancel.ts';
 import { CatchUp } from '../catch-up.ts';
 import { mayGoOn } from '../dependencies/kept-children.ts';
 import { LINK_KINDS, awaitedBy, unlink } from '../dependencies/links.ts';
-import { lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import {
   JOB_FLAG,
   hasFailedWithOther,
@@ -50,11 +50,17 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   }
   setSide(context, key, numbersKey(serial - 1), deadlineUs);
   const child = new CatchUp(context).of(jobs.get(serial)!);
-  if (isNeeded(state, child)) return;
+  if (isNeeded(state, child) || isSpared(jobs, child)) return;
   const flag = (jobs.get(child.parent)?.flags ?? 0) & JOB_FLAG.FORCED;
   if (isOpenState(child.state))
     requestCancellation(context, child, { error: plainError('its parent has ended'), flag });
   else giveUp(context, child);
+}
+
+/** Whether a child compensates for a parent that is still open. */
+function isSpared(jobs: Jobs, { tenant, serial, parent }: Job): boolean {
+  const link = jobs.side.get(sideKey(tenant, SIDE.WAITER, serial, parent));
+  return link !== undefined && link.value.length > 0 && isOpenState(jobs.stateOf(parent));
 }
 
 /** Whether a child is needed by a submit that has found it, by another parent, or by a sibling that goes on. */
