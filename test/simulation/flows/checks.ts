@@ -22,7 +22,6 @@ export class Flow {
   /** Its latest acknowledged suspension: the step of that delivery, and the length of the history. */
   suspension = { step: Infinity, length: 0 };
   isCancelled = false;
-  refusedCount = 0;
   /** A worker has run its program to the end, without seeing a cancellation. */
   hasResult = false;
   isRetried = false;

@@ -7,6 +7,6 @@ export function flowLimits(seed: number): Partial<EngineLimits> {
   return {
     commandBytesMax: 256 * 1024,
     jobPages: { jobsMax: 1 + (seed % 4), waitUs: (seed % 2) * 500_000 },
-    ...(seed % 3 === 0 && { stateBytesMax: 24_000 }),
+    ...(seed % 3 === 0 && { stateBytesMax: 24_000, stallUs: 2_000_000 }),
   };
 }

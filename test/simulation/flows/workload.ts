@@ -41,14 +41,12 @@ export const FLOW_EVENTS = [
   'flowChildReopened',
   'flowErased',
   'flowWithoutRoom',
+  'flowNeverFits',
 ] as const;
 
 const submit = (command: Command): Script<Outcome | undefined> => submitAs(command, ACCESS);
 
 /** A job in the hands of a worker. */
-/** The budget is never raised. If a flow finds no room for its children so often at the end, an operator cancels it. */
-const REFUSALS_MAX = 50;
-
 interface Delivery {
   readonly flow: Flow;
   readonly step: number;
@@ -183,8 +181,6 @@ export class FlowWorkload implements Workload {
       if (result === undefined || (mayFail && dice.chance(0.1)))
         result = yield* this.#write(delivery, entries.length, move);
       if (result === 'suspended' || result === 'job_not_held') return true;
-      if (result === 'state_full' && !mayFail && (flow.refusedCount += 1) > REFUSALS_MAX)
-        yield* this.#cancel(flow);
       if (result === 'state_full') return yield* this.#ack(delivery, 'retry');
       if (result !== 'stored' && result !== 'behind') break;
       entries = yield* this.#replay(flow, mayFail);
@@ -384,6 +380,8 @@ export class FlowWorkload implements Workload {
     }));
     if (flow.id.includes('-') && entries.some(({ kind }) => kind === 'retry'))
       this.#host.count('flowChildReopened');
+    if (entries.some(({ error }) => error?.includes('[state_full]')))
+      this.#host.count('flowNeverFits');
     check(entries);
     return entries;
   }

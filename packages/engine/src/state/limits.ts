@@ -111,6 +111,8 @@ export interface EngineLimits {
   readonly poolRows?: { readonly bytesMax: number; readonly flowsMin: number };
   /** Tests lower the jobs of a page of the archive, and how long fewer wait for theirs. */
   readonly jobPages?: { readonly jobsMax: number; readonly waitUs: number };
+  /** Tests lower how long steps wait for room that nothing will free. */
+  readonly stallUs?: number;
   /** The size of one Kafka transaction; `KAFKA_TRANSACTION_LIMITS.bytesMax` if absent. */
   readonly kafkaTransactionBytesMax?: number;
   /** Whether a queue that encrypts must go on doing so (`QUEEN_ENCRYPTION_FORBID_OFF`). The leader's value applies. */

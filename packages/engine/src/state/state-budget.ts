@@ -27,7 +27,7 @@ export interface Growth {
   readonly bytes: number;
   /** Whether it finishes work that was accepted earlier, as an ack does. */
   readonly isFinishing?: boolean;
-  /** For a step of a pipeline: how many steps its job and the ancestors of that have ended. */
+  /** For a step with children: how many steps its job and the ancestors of that have ended. A child's is above its parent's. */
   readonly rank?: number | undefined;
   /** It is called only when the budget has no room. Several parts may have the same holder. */
   readonly parts?: (() => readonly GrowthPart[]) | undefined;

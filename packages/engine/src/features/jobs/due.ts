@@ -22,6 +22,7 @@ import { reviewEventId } from './history/events.ts';
 import { reviewKeptChildren } from './finished.ts';
 import { stepAbort } from './pipelines/abort.ts';
 import { advanceParent } from './pipelines/advance.ts';
+import { stepCopyResults } from './pipelines/copied-results.ts';
 import { stepResume } from './pipelines/suspension.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
@@ -30,6 +31,7 @@ import { reviewProvisional, stepCursors } from './cancellation/provisional-curso
 import { phaseOf } from './records/phases.ts';
 import {
   JOB_FLAG,
+  hasBriefEnd,
   hasFlag,
   isDurable,
   isHeldJob,
@@ -136,6 +138,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else if (kind === SIDE.EVENT) reviewEventId(context, row);
   else if (kind === SIDE.KEEPER) reviewKeptChildren(context, tenant, row);
+  else if (kind === SIDE.RESULTS) stepCopyResults(context, row);
   else if (kind === SIDE.RESUME) stepResume(context, row.key);
   else if (kind === SIDE.ABORT) stepAbort(context, row);
   else if (kind === SIDE.RETRY) stepRetry(context, tenant, row);
@@ -233,9 +236,11 @@ function reviewOpen(context: PlanContext, job: Job): void {
 }
 
 function recheckUs({ nowUs }: State, job: Job): number {
-  const isBrief = job.parent > 0 && job.state === 'completed' && job.keepSeconds <= 1;
   return (
     nowUs +
-    Math.max(isBrief ? BRIEF_RECHECK_US : RECHECK_US, Math.floor((nowUs - job.updatedUs) / 8))
+    Math.max(
+      hasBriefEnd(job) ? BRIEF_RECHECK_US : RECHECK_US,
+      Math.floor((nowUs - job.updatedUs) / 8),
+    )
   );
 }

@@ -33,7 +33,7 @@ interface Grant {
   /** The accounts that it counts on, from its purpose down to its caller. */
   readonly accounts: readonly string[];
   /** What the holder had before. When it is back there, the grant ends. */
-  readonly baseBytes: number;
+  baseBytes: number;
   readonly minBytes: number;
   bytes: number;
   /** The log time of its last increase, which the holder may not show until that cycle ends. */
@@ -104,6 +104,24 @@ export class Reserve {
   release(tenant: string): void {
     if (this.#grants.size === 0) return;
     for (const grant of this.#byTenant.get(tenant) ?? []) this.#resize(grant, 0);
+  }
+
+  /** What a tenant's other holders have freed pays off its grants for finishing work, down to its excess over its share. */
+  limitTo({ state, scope: { tenant } }: PlanContext, excessBytes: number): void {
+    let freed =
+      this.#sumOf(`finishing\n${tenant}`) +
+      this.#sumOf(`small\n${tenant}`) -
+      Math.max(0, excessBytes);
+    let left = REVIEWS_PER_REQUEST;
+    for (const grant of this.#byTenant.get(tenant) ?? []) {
+      if (freed <= 0 || left === 0) return;
+      if (grant.accounts[0] !== 'finishing') continue;
+      this.#review(grant, state.nowUs);
+      const bytes = Math.min(freed, grant.bytes);
+      grant.baseBytes += bytes;
+      this.#resize(grant, grant.bytes - bytes);
+      [freed, left] = [freed - bytes, left - 1];
+    }
   }
 
   /**

@@ -29,6 +29,7 @@ export function refuseOverShare(context: PlanContext, growth: Growth): Refused |
     reserve.release(tenant);
     return undefined;
   }
+  if (growth.rank !== undefined) reserve.limitTo(context, -roomOf(tenant, usage));
   const parts = partsByHolder(growth);
   if (parts.length > 0 && reserve.take(context, parts, growth)) return undefined;
   const excess =

@@ -8,8 +8,8 @@ import { Jobs } from '../records/state.ts';
 const CHILDREN = 50;
 
 /** A backlog of parents has filled the budget. A parent's id is also its partition. */
-function start() {
-  const jobPages = { jobsMax: 16, waitUs: 1_000_000 };
+function start(jobsMax = 16) {
+  const jobPages = { jobsMax, waitUs: 1_000_000 };
   const driver = new EngineDriver({ stateBytesMax: 1_000_000, jobPages });
   driver.checksRows = false;
   const commandOf = (length: number, fields: (i: number) => object) =>
@@ -33,10 +33,13 @@ function start() {
         driver.cycle(() => driver.engine.planDue());
     }
   };
-  /** Returns false if the step is refused. Its last child fails. */
-  const runStep = (id: string): boolean => {
+  /** Returns false if the step is refused. Its last child fails. A parent with an open child copies no results. */
+  const runStep = (id: string, openCount = 0): boolean => {
     const step = { id, leaseId: pop(id).lease };
-    const children = commandOf(CHILDREN, () => ({ queue: 'c', partition: 'c' }));
+    const children = commandOf(CHILDREN, (i) => ({
+      queue: 'c',
+      partition: i < openCount ? id : 'c',
+    }));
     if (driver.plan({ ...children, step }).kind === 'refused') return false;
     const { messages } = pop('c', 'c');
     settle(messages.slice(0, -1));
@@ -46,21 +49,28 @@ function start() {
   return { driver, pop, settle, runStep };
 }
 
+test('failed pipelines leave the reserve to the backlog, however many children have completed', () => {
+  const { runStep } = start(256);
+  for (let i = 0; i < 20; i += 1) expect(runStep(`p${i}`), `p${i}`).toBe(true);
+});
+
 test.each(['retried', 'removed'])(
   'failed pipelines that fill the reserve free it once %s',
   (end) => {
     const { driver, pop, settle, runStep } = start();
     let count = 0;
-    while (runStep(`p${count}`)) count += 1;
+    while (runStep(`p${count}`, 1)) count += 1;
     if (end === 'removed') driver.plan({ kind: 'removeJobs', queue: 'q', olderThanUs: 0 });
     for (let i = 0; end === 'retried' && i < count; i += 1) {
       expect(driver.plan({ kind: 'retryJob', id: `p${i}` }).retried).toBe(true);
       settle([]);
       settle(pop('c', 'c').messages);
+      settle(pop(`p${i}`, 'c').messages);
       settle(pop(`p${i}`).messages);
     }
+    for (let i = 0; end === 'removed' && i < count; i += 1) settle(pop(`p${i}`, 'c').messages);
     settle([]);
-    for (let i = 1; i < count; i += 1) expect(runStep(`p${count + i}`)).toBe(true);
+    for (let i = 1; i < count; i += 1) expect(runStep(`p${count + i}`, 1)).toBe(true);
     expect(count).toBeGreaterThan(1);
   },
 );
@@ -72,7 +82,7 @@ test('the children of a parent that is removed from its page go with it', () => 
     queue: 'c',
     partition: id,
     group: 'g',
-    keepSeconds: 1,
+    keepSeconds: 2,
   }));
   const step = { id: 'p0', leaseId: pop('p0').lease };
   driver.plan({ ...jobsCommand(children, driver.mintId(2)), step });

@@ -19,6 +19,7 @@ import type { QueueJobs } from '../records/lists.ts';
 import {
   FIRST_END,
   JOB_FLAG,
+  hasBriefEnd,
   hasFlag,
   hasMessageRow,
   isCancelledJob,
@@ -182,7 +183,7 @@ class Filling {
     const context = this.#context;
     const { side } = context.state.feature(Jobs);
     for (const { job, dependencies, children } of this.jobs) {
-      if (mayRunAgain(job) || isCancelledJob(job))
+      if ((mayRunAgain(job) && !hasBriefEnd(job)) || isCancelledJob(job))
         leavePlaces(
           context,
           job,
@@ -216,7 +217,8 @@ function mustStay(state: State, job: Job): boolean {
   const { tenant, serial, parent, step } = job;
   // A cancellation finds open descendants through their ancestors in memory, and a retry may open a child again.
   if (step > 0 && jobs.lists.byParent.first([serial])) return true;
-  if (parent !== 0 && mayRunAgain(job) && !hasFlag(job, JOB_FLAG.CALLED)) return true;
+  const mayOpen = parent !== 0 && mayRunAgain(job) && !hasFlag(job, JOB_FLAG.CALLED);
+  if (mayOpen && (step > 0 || jobs.get(parent)?.parent)) return true;
   const reader = jobs.firstEdge(tenant, SIDE.READER, serial);
   // `keepFinishedJobs` would bring a job that it cannot remove back into memory at once.
   const isCounted = state.tenants.queuesOf(tenant).get(job.queue)?.options.keepFinishedJobs;

@@ -5,13 +5,13 @@ import type { Job } from '../records/record.ts';
 import type { Jobs } from '../records/state.ts';
 
 /**
- * Whether a job is a completed child whose parent may still read its result, or a failed one that its parent may call
+ * Whether a job is a completed child whose parent may still read its result, or another ended one that its parent may call
  * again. The records tell, so an archived child needs no link.
  */
 export function isKeptForParent(jobs: Jobs, child: Job): boolean {
   const isCalled = hasFlag(child, JOB_FLAG.CALLED);
-  const job =
-    child.state === (isCalled ? 'failed' : 'completed') ? jobs.get(child.parent) : undefined;
+  const mayBeKept = !isOpenState(child.state) && isCalled !== (child.state === 'completed');
+  const job = mayBeKept ? jobs.get(child.parent) : undefined;
   if (job === undefined) return false;
   return isCalled ? mayGoOn(job) : job.step === child.parentStep + 1 && needsChildren(job);
 }

@@ -176,9 +176,16 @@ export function dependenciesOf(state: State, job: Job): Dependency[] | undefined
   return hasFlag(job, JOB_FLAG.DEPENDENT) ? listOf(state, job, SIDE.DEPENDENCIES) : undefined;
 }
 
-/** The children of a job's latest step, or before that its dependencies. */
+/** The children of a pipeline's latest step. One whose result it has copied has a negative number in place of its serial. */
+export function childrenOf(state: State, job: Job): Dependency[] {
+  return listOf(state, job, SIDE.CHILDREN);
+}
+
+/** The other children of a job's latest step, or before that its dependencies. */
 export function awaitedBy(state: State, job: Job): Dependency[] {
-  return isPipeline(job) ? listOf(state, job, SIDE.CHILDREN) : (dependenciesOf(state, job) ?? []);
+  return isPipeline(job)
+    ? childrenOf(state, job).filter(([, it]) => it >= 0)
+    : (dependenciesOf(state, job) ?? []);
 }
 
 /** The first of those that has ended without completing. */

@@ -1,11 +1,12 @@
 // Plans a write whose entries call children: it submits them, or opens again those that have failed.
 
 import { concatBytes, encodeUtf8 } from '@queen-ts/base';
-import { SEALING, jobTransactionId } from '@queen-ts/protocol';
+import { SEALING, jobTransactionId, mintedJobId } from '@queen-ts/protocol';
 import type { HistoryWrite, JobItem, JobsCommand, JobsOutcome, Refused } from '@queen-ts/protocol';
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { leavePlaces } from '../cancellation/tombstones.ts';
+import { NEVER_FITS } from '../pipelines/stalls.ts';
 import { prepareChildren } from '../pipelines/step.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, hasMessageRow } from '../records/record.ts';
@@ -15,7 +16,9 @@ import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, updateJob } from '../records/write.ts';
 import { envelopeOfJob, holdMessage, transactionIdOf } from '../submit/message.ts';
 import { retried } from './append.ts';
+import { failure } from './child-ends.ts';
 import { admitWrite, storeWrite } from './write.ts';
+import type { Admitted } from './write.ts';
 
 /** The most that opening a child again writes beside its payload, its record and its history. */
 const REOPEN_BYTES = 1024;
@@ -33,6 +36,7 @@ export function planCalls(
   const { job, group } = admitted;
   const refusal = refuseCost(context, { bytes: reopeningBytes(jobs, job, command), work: 0 });
   const children = refusal ?? prepareChildren(context, command, job, group);
+  if (children === NEVER_FITS) return failCalls(context, command, write, admitted);
   if (children.kind === 'refused') return children;
   const { outcome, ids } = children.commit();
   const calls = write.entries.filter(({ kind }) => kind === 'call');
@@ -42,14 +46,39 @@ export function planCalls(
     if (mayReopen(job, child, children.items[i]!)) reopen(context, child, children.items[i]!);
     linked += Number(link(context, job, child, calls[i]!.isSpared));
   });
+  const current = { ...admitted, job: jobs.inMemory(job.serial)! };
+  const written = storeWrite(context, withIds(write, ids), current, { openChildren: linked });
+  return { ...outcome, written };
+}
+
+/** Stores the calls together with the failure of their children, so the code gets the error, and a retry calls again. */
+function failCalls(
+  context: PlanContext,
+  { items, idBase }: JobsCommand,
+  write: HistoryWrite,
+  admitted: Admitted,
+): JobsOutcome {
+  const jobs = context.state.feature(Jobs);
+  const { tenant, serial } = admitted.job;
+  const ids = items.map((it, i) => it.id ?? mintedJobId(idBase, i));
+  const ends = [...new Set(ids)]
+    .filter((id) => !jobs.side.get(sideKey(tenant, SIDE.WAITER, jobs.serialOf(tenant, id), serial)))
+    .map((id) => ({
+      json: failure(id, 'failed', `StepError [state_full]: ${NEVER_FITS.message}`),
+    }));
+  const written = storeWrite(context, withIds(write, ids), admitted, { ends });
+  return { kind: 'jobs', idBase, found: [], refused: [], written };
+}
+
+/** A call is stored with the id of its child. */
+function withIds(write: HistoryWrite, ids: readonly string[]): HistoryWrite {
   let next = 0;
   const entries = write.entries.map((it) => {
     if (it.kind !== 'call') return it;
     const rest = encodeUtf8(`,"job":"${ids[next++]}"}`);
     return { ...it, json: concatBytes([it.json.subarray(0, -1), rest]) };
   });
-  const current = { ...admitted, job: jobs.inMemory(job.serial)! };
-  return { ...outcome, written: storeWrite(context, { ...write, entries }, current, linked) };
+  return { ...write, entries };
 }
 
 /** Returns false if the caller waits for this child already. The end of a finished one is told in the background too. */

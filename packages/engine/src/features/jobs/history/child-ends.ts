@@ -67,6 +67,7 @@ function entryOf({ state }: PlanContext, id: string, child?: Job): Uint8Array | 
   }
 }
 
-function failure(job: string, state: string, error: string): Uint8Array {
+/** The entry of a child that has ended without an error of its own. */
+export function failure(job: string, state: string, error: string): Uint8Array {
   return encodeUtf8(JSON.stringify({ kind: 'child', job, state, error }));
 }

@@ -21,6 +21,7 @@ import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { updateJob } from '../records/write.ts';
 import { ENTRY_BYTES, appended, asDurable, clockMsOf, refuseEntries } from './append.ts';
+import type { NewEntry } from './append.ts';
 import { NO_HISTORY } from './history.ts';
 
 const TIMER = { json: encodeUtf8('{"kind":"timer"}') };
@@ -115,12 +116,12 @@ export function admitWrite(
   );
 }
 
-/** @param openChildren how many children its entries have linked. */
+/** `openChildren` is how many children its entries have linked, and `ends` has the entries of those that were refused. */
 export function storeWrite(
   context: PlanContext,
   write: HistoryWrite,
   admitted: Admitted,
-  openChildren = 0,
+  { openChildren = 0, ends = [] }: { openChildren?: number; ends?: readonly NewEntry[] } = {},
 ): HistoryWritten {
   const { from, entries } = write;
   const job = asDurable(admitted.job, admitted.group);
@@ -130,13 +131,13 @@ export function storeWrite(
     (earliest, { delayMs = Infinity }) => Math.min(earliest, clockMs + delayMs),
     write.dueMs ?? Infinity,
   );
-  const hasNews = old.length > from;
+  const hasNews = old.length + ends.length > from;
   const suspends = write.suspends && !hasNews && wakeMs > clockMs;
   // Any later entry shows that a wait has ended. The entry that starts the wait does not.
   const isTimerDue =
     entries.some(({ delayMs }) => delayMs === 0) ||
     (entries.length === 0 && !hasNews && wakeMs <= clockMs);
-  const added = isTimerDue ? [...entries, TIMER] : entries;
+  const added = isTimerDue ? [...entries, ...ends, TIMER] : [...entries, ...ends];
   if (added.length === 0 && !suspends) return { status: 'stored', length: old.length, clockMs };
   const history = appended(context, job, added, { steps: stepsIn(entries), isRunning: !suspends });
   const isFinal = entries.at(-1)?.kind === 'final';

@@ -22,7 +22,7 @@ import { kvExcess, refuseKvGrowth } from '../../quotas/feature-limits.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { fitsShare } from '../../quotas/state-growth.ts';
 import { NOT_HELD, holderOf, jobToChange, markOf } from '../change.ts';
-import { awaitedBy, hasFailed, link, storeList, unlink } from '../dependencies/links.ts';
+import { childrenOf, hasFailed, link, storeList, unlink } from '../dependencies/links.ts';
 import type { Dependency } from '../dependencies/links.ts';
 import { retainedRow } from '../places.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
@@ -37,6 +37,7 @@ import { prepareJobs } from '../submit/admit.ts';
 import { placeChildren } from './child-partitions.ts';
 import { BatchLimits } from './batch-limits.ts';
 import { refuseDeadlock } from './deadlock.ts';
+import { NEVER_FITS, isStalled, noteAdmitted } from './stalls.ts';
 
 /** What the link to a child takes in memory beside its tenant, and what its id takes in the list. */
 const LINK_BYTES = 48;
@@ -104,7 +105,9 @@ export function prepareChildren(
   let command = { ...sent, items };
   const rank = rankOf(context.state.feature(Jobs), job);
   let submit = prepareJobs(context, command, undefined, rank);
-  if (submit.kind !== 'refused' && needsReserve(context, command, submit.growthBytes)) {
+  const usesReserve =
+    submit.kind !== 'refused' && needsReserve(context, command, submit.growthBytes);
+  if (usesReserve) {
     // The reserve must come back for the next steps. A child's record still lasts while its parent needs it.
     const brief = { keepSeconds: 1, hasOwnLifetime: true } as const;
     command = { ...sent, items: items.map((it) => ({ ...it, ...brief })) };
@@ -112,15 +115,16 @@ export function prepareChildren(
   }
   if (submit.kind === 'refused') return submit;
   const commit: PreparedChildren['commit'] = () => {
+    noteAdmitted(context, job, usesReserve);
     const outcome = submit.commit();
     const found = new Map(outcome.found.map(({ position, id }) => [position, id]));
     const ids = items.map((it, i) => found.get(i) ?? it.id ?? mintedJobId(command.idBase, i));
     return { outcome, ids };
   };
-  return (
-    refuseDeadlock(context, command, job, group) ??
-    refuseRoom(context, job, command, submit) ?? { kind: 'prepared', items, commit }
-  );
+  const refusal =
+    refuseDeadlock(context, command, job, group) ?? refuseRoom(context, job, command, submit);
+  if (refusal?.code === 'state_full' && isStalled(context, job)) return NEVER_FITS;
+  return refusal ?? { kind: 'prepared', items, commit };
 }
 
 /** The outcome for a worker that has not received the first one. */
@@ -130,7 +134,7 @@ function repeatedStep(
   job: Job,
 ): JobsOutcome | undefined {
   if (job.step === 0 || job.state === 'completed' || job.acker !== markOf(step!)) return undefined;
-  const found = awaitedBy(state, job).map(([id], position) => ({ position, id }));
+  const found = childrenOf(state, job).map(([id], position) => ({ position, id }));
   return found.length === items.length ? { kind: 'jobs', idBase, found, refused: [] } : undefined;
 }
 
@@ -143,9 +147,12 @@ function linkBytesOf({ scope }: PlanContext, { items }: JobsCommand): number {
   return (items.length + 2) * (LINK_BYTES + scope.tenant.length);
 }
 
-/** See `Growth.rank`. */
-function rankOf(jobs: Jobs, job: Job | undefined): number {
-  return job === undefined ? 0 : job.step + rankOf(jobs, jobs.get(job.parent));
+/** See `Growth.rank`. A durable job keeps no children between its calls, so it counts only as an ancestor, and once. */
+function rankOf(jobs: Jobs, job: Job | undefined, isAncestor = false): number {
+  if (job === undefined) return 0;
+  return (
+    (isDurable(job) ? Number(isAncestor) : job.step) + rankOf(jobs, jobs.get(job.parent), true)
+  );
 }
 
 function needsReserve(context: PlanContext, command: JobsCommand, growthBytes: number): boolean {
@@ -216,6 +223,7 @@ function suspend(
     acker: markOf(step),
     progress: fitProgress(context, job, step.progress),
     error: undefined,
+    history: undefined,
     extra: carried ? sealSecret(state, job, 'extra', carried) : undefined,
   });
 }

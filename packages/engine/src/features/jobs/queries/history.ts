@@ -9,6 +9,7 @@ import { clockMsOf } from '../history/append.ts';
 import { NO_HISTORY, chunksOf, entriesIn } from '../history/history.ts';
 import type { Entry } from '../history/history.ts';
 import { dataAt } from '../records/data.ts';
+import { isPipeline } from '../records/record.ts';
 import { JOB_PAGE_BYTES, JOB_READ_UNITS, withPageReads } from './read.ts';
 
 /** The entries of job `id` from position `from` on, as far as a response has room, and the `length` of its history. */
@@ -54,7 +55,7 @@ function* readHistory(
       return jobNotFound(id);
     }
     if (!mayUseJob(scope, job, 'inspect')) return DENIED;
-    const history = job.history ?? NO_HISTORY;
+    const history = (isPipeline(job) ? undefined : job.history) ?? NO_HISTORY;
     const { length } = history;
     let skipped = from + entries.length;
     if (skipped >= length || room.bytes <= 0)

@@ -13,7 +13,7 @@ import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
-import { awaitedBy, dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
+import { childrenOf, dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
 import { heldMessage, transactionIdOf } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
@@ -130,13 +130,13 @@ function waitOf(job: Job): JobView['waitingFor'] {
 }
 
 function countChildren(view: EngineView, job: Job): Record<string, number> {
-  const list = awaitedBy(view.state, job);
+  const list = childrenOf(view.state, job);
   const counts = Object.fromEntries(JOB_STATES.map((it) => [it, 0]));
   view.charge(list.length * STATE_READ_UNITS);
   const jobs = view.state.feature(Jobs);
   let leaseExpired = 0;
   for (const [, serial] of list) {
-    const state = jobs.stateOf(serial);
+    const state = serial < 0 ? 'completed' : jobs.stateOf(serial);
     if (state !== undefined) counts[state]! += 1;
     if (state === 'running') leaseExpired += Number(hasExpiredLease(view, jobs.get(serial)));
   }

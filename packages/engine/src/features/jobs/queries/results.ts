@@ -4,7 +4,8 @@ import { BrokerError } from '@queen-ts/protocol';
 import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { mayUseJob } from '../access.ts';
-import { awaitedBy, dependenciesOf } from '../dependencies/links.ts';
+import { childrenOf, dependenciesOf } from '../dependencies/links.ts';
+import { CopiedResults } from '../pipelines/copied-results.ts';
 import { dataBytes, loggedBytes, sizeOfData, withLoadedData } from '../records/data.ts';
 import {
   JOB_FLAG,
@@ -59,15 +60,21 @@ export function* readDependencies(
   const isTolerant = hasFlag(owner, JOB_FLAG.TOLERANT) && (isParent || !isPipeline(owner));
   // The submitter of a follow-up has not named the job before it.
   const named = isTolerant || isParent ? [] : dependenciesOf(view.state, owner);
-  const list = (isParent ? awaitedBy(view.state, owner) : (named ?? [])).slice(from);
-  const get = (serial: number): Job | undefined =>
-    withPageReads(view, () => view.state.feature(Jobs).get(serial));
+  const list = (isParent ? childrenOf(view.state, owner) : (named ?? [])).slice(from);
+  const copies = new CopiedResults();
+  const get = (other: string, serial: number): Job | undefined => {
+    const job = withPageReads(view, () =>
+      view.state.feature(Jobs).get(serial < 0 ? owner.serial : serial),
+    );
+    if (serial >= 0) return job;
+    return job?.step === owner.step ? copies.childOf(view.state, job, other, serial) : undefined;
+  };
   // The address of its data may not outlast a slice.
   const parent = isParent ? withLoadedData(view.state, owner) : undefined;
   view.keep(isParent ? dataBytes(owner) : 0);
   let resultBytes = 0;
-  for (const [, serial] of from === undefined ? list : []) {
-    resultBytes += sizeOfData(get(serial)?.result);
+  for (const [other, serial] of from === undefined ? list : []) {
+    resultBytes += sizeOfData(get(other, serial)?.result);
     if (resultBytes > UNPAGED_BYTES_MAX)
       throw new BrokerError(
         'too_large',
@@ -86,7 +93,7 @@ export function* readDependencies(
   for (const [other, serial] of list) {
     if (from !== undefined && bytes >= JOB_PAGE_BYTES)
       return { ...found, next: from + jobs.length };
-    const job = get(serial);
+    const job = get(other, serial);
     const isLost = job === undefined || job.state === 'erased' || isResultLost(job);
     const hasFailed = isLost || (isParent && (job.state !== 'completed' || isPending(job)));
     if (hasFailed && !isTolerant)

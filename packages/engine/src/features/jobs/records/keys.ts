@@ -31,6 +31,8 @@ export const SIDE = {
   ENDED: 'e',
   /** A parent, and a page of the archive that keeps children beyond their time for it. */
   KEEPER: 'h',
+  /** A failed parent that is yet to copy the results of its brief children. */
+  RESULTS: 'o',
   /** The hash of a submit's transaction id. */
   ALIAS: 'a',
   /** The hash of the id of a follow-up whose message another job has got. */

@@ -10,7 +10,7 @@ import type { State } from '../../../state/state.ts';
 import { SortedRows } from '../../../tables/sorted-rows.ts';
 import { addTo } from '../../../tables/sums.ts';
 import { hashOfNames } from './keys.ts';
-import { JOB_FLAG, hasFlag, isFinished, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, isBrief, isFinished, isOpenState } from './record.ts';
 import type { Job } from './record.ts';
 
 /** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
@@ -56,6 +56,9 @@ interface TenantJobs extends JobTally {
   readonly queues: Map<string, QueueJobs>;
   /** The lists of the few queues that have jobs outside the tenant's list, each with the number of those. */
   readonly merged: Map<number, number>;
+  /** By the name of a queue: its open jobs that are brief children, and those of them that wait for their own. */
+  readonly briefChildren: Map<string, number>;
+  readonly briefParents: Map<string, number>;
 }
 
 export class JobLists {
@@ -169,6 +172,10 @@ export class JobLists {
       if (isFinished(old)) own.finished.index.delete([old!.finishedUs, serial]);
       else this.#addFinished(own, job!.finishedUs, serial);
     }
+    if (either.parent !== 0) {
+      countBrief(own, old, -1);
+      countBrief(own, job, 1);
+    }
     const from = old?.state;
     const to = job?.state;
     if (from === to) return;
@@ -220,7 +227,8 @@ export class JobLists {
   }
 
   #addTenant(tenant: string): TenantJobs {
-    const all = { ...this.#newTally(), queues: new Map(), merged: new Map() };
+    const brief = { briefChildren: new Map(), briefParents: new Map() };
+    const all = { ...this.#newTally(), queues: new Map(), merged: new Map(), ...brief };
     this.tenants.set(tenant, all);
     return all;
   }
@@ -239,4 +247,11 @@ export class JobLists {
     this.#nextList += 1;
     return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
   }
+}
+
+function countBrief({ all, queue }: QueueJobs, job: Job | undefined, change: number): void {
+  if (job === undefined || !isBrief(job) || !isOpenState(job.state)) return;
+  addTo(all.briefChildren, queue, change);
+  const openChildren = job.history?.openChildren || (job.step > 0 && job.blockers);
+  if (openChildren) addTo(all.briefParents, queue, change);
 }

@@ -208,9 +208,20 @@ export function isPlain(job: Job): boolean {
   );
 }
 
+/** Whether it is a child whose record lasts only while its parent needs it, as those in the reserve do. */
+export function isBrief(job: Job): boolean {
+  return job.parent > 0 && job.keepSeconds <= 1;
+}
+
+/** Whether such a child has ended, and nothing but its parent can open it again. */
+export function hasBriefEnd(job: Job): boolean {
+  const isCalled = hasFlag(job, JOB_FLAG.CALLED) && job.letter === 0 && !hasMessageRow(job);
+  return isBrief(job) && (job.state === 'completed' || (isCalled && !isOpenState(job.state)));
+}
+
 /** When a record expires, unless it changes or is still needed. */
 export function jobExpiryUs(job: Job): number {
-  const seconds = job.state === 'completed' ? job.keepSeconds : job.ttlSeconds;
+  const seconds = job.state === 'completed' || hasBriefEnd(job) ? job.keepSeconds : job.ttlSeconds;
   return job.updatedUs + seconds * 1_000_000;
 }
 

@@ -10,7 +10,7 @@ import { KvState } from '../../kv/state.ts';
 import type { FoundInArchive } from '../archive/state.ts';
 import { addSerial, vacate } from '../archive/pages.ts';
 import { copiedHistory } from '../history/chunks.ts';
-import { needsChildren } from '../dependencies/kept-children.ts';
+import { mayGoOn, needsChildren } from '../dependencies/kept-children.ts';
 import { dataBytes, loadData, storeData, withLoadedData, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
 import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
@@ -27,6 +27,7 @@ import {
   isNamed,
   isOpenState,
   isPending,
+  isPipeline,
   isSuspended,
   isWithheld,
   jobExpiryUs,
@@ -49,6 +50,9 @@ export const RESULT_GRACE_US = 2_000_000;
 
 /** When a parent that was retried or routed is checked for a deadlock, unless a child has ended by then. */
 const REVIEW_US = 5_000_000;
+
+/** How long a failed parent leaves their records to its brief children, so that their waits can read them. */
+export const COPY_DELAY_US = 1_000_000;
 
 const OVERDUE = 'its deadline has passed';
 
@@ -208,12 +212,22 @@ function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): v
     ? old.places
     : [])
     setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
-  if (needsChildren(old) && !(job?.step === old.step && needsChildren(job)))
+  if (job && isAtRest(job) && !isAtRest(old) && hasArchive(context.state))
+    setSide(context, sideKey(tenant, SIDE.RESULTS, serial), numbersKey(0), nowUs + COPY_DELAY_US);
+  const freesChildren = isDurable(old)
+    ? mayGoOn(old) && !(job && mayGoOn(job))
+    : needsChildren(old) && !(job?.step === old.step && needsChildren(job));
+  if (freesChildren)
     reviewKeptLater(context, context.state.feature(Jobs).firstEdge(tenant, SIDE.KEEPER, serial));
   const leavesChildren = (end: JobState): boolean =>
     isAbandoned(end) || (end === 'completed' && Boolean(old.history?.openChildren));
   if (job ? job.state !== old.state && leavesChildren(job.state) : isOpenState(old.state))
     cancelDescendantsLater(context, old);
+}
+
+/** Whether a pipeline waits for its retry, and all its children have ended. */
+function isAtRest(job: Job): boolean {
+  return job.state === 'failed' && job.blockers === 0 && needsChildren(job);
 }
 
 /** Makes a `KEEPER` row due, and after it the later ones of its parent. */
@@ -294,6 +308,7 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   if (job.step > 0 && job.state !== 'waiting')
     job.flags &= ~(JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING);
   if (job.step > 0 && job.state === 'completed') job.extra = undefined;
+  if (isPipeline(job) && job.state === 'completed') job.history = undefined;
   if (old.rowBytes !== undefined)
     job.rowBytes = change.rowBytes ?? Math.max(1, old.rowBytes + dataBytes(job) - dataBytes(old));
   return job;
