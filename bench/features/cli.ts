@@ -96,5 +96,5 @@ export const CLI: Features = {
   'cli-dlq-redrive': command(failed, 'dlq redrive in --yes', 1),
   'cli-dlq-purge': command(failed, 'dlq purge in --yes', 1),
   'cli-kv-list': command(keys, 'kv list rows --limit COUNT'),
-  'cli-job-list': command(jobs, 'job list in --limit COUNT'),
+  'cli-job-list': command(jobs, 'job list --queue in --limit COUNT'),
 };
