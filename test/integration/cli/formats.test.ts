@@ -222,3 +222,10 @@ test("the broker's warning about a partition's name is shown once", async () => 
   const { code, error } = await push('id,customer\n1,acme\n2,acme \n3,acme \n', { options });
   expect([code, error.match(/"acme " starts or ends with white space/g)?.length]).toEqual([0, 1]);
 });
+
+test('a file that is too large to keep is read again, and pushed in order', async () => {
+  const { run, file, json } = await startCli();
+  const rows = Array.from({ length: 68 }, (_, n) => `{"n":${n}}${' '.repeat(1_000_000)}\n`);
+  expect((await run(`push q ${file(rows.join(''))}`)).out).toBe('Pushed 68 messages to q.\n');
+  expect((await json('tail q --all')).map(({ data }) => data.n)).toEqual([...rows.keys()]);
+});

@@ -1,6 +1,7 @@
 // `queen-ts push`: messages from JSON or CSV, in order. A file is checked as a whole before its first
 // message is sent; a pipe is sent as it arrives.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ConflictError, QueenError } from '@queen-ts/client';
 import type { PushResult, Queen } from '@queen-ts/client';
 import { InvalidArgumentError, Option } from 'commander';
@@ -49,6 +50,18 @@ interface Job {
 interface LineItem {
   readonly line: Line;
   readonly item: Item & { readonly expectedOffset?: number };
+}
+
+/** A file whose messages take less memory than this is read only once. */
+const KEPT_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The memory of a message besides its text, roughly. */
+const ITEM_BYTES = 256;
+
+/** The messages of an input, in the groups in which they are sent. */
+interface Batches {
+  readonly format: Payloads['format'];
+  readonly batches: AsyncIterable<LineItem[]> | Iterable<LineItem[]>;
 }
 
 /** Adds the command. */
@@ -155,20 +168,27 @@ async function push(context: CliContext, session: Session, job: Job): Promise<vo
   const totals = { queue, queued: 0, duplicates: 0 };
   const isFile = source.sizeBytes !== undefined;
   if (isTerminal(context, source)) out.note('Reading one JSON value per line. End with Ctrl-D.');
+  let input: Batches | undefined;
   if (isFile || options.dryRun === true) {
-    const valid = await check(session, job, progress).finally(() => progress.clear());
+    const { valid, kept } = await check(session, job, progress).finally(() => progress.clear());
+    input = kept;
     if (options.dryRun === true) {
       const sentence = `Would push ${plural(valid, 'message')} to ${queue}.`;
       return out.result({ queue, valid, dryRun: true }, sentence);
     }
   }
-  // The check of a file has printed the remarks.
-  const payloads = await openPayloads(source, options, (text) => isFile || out.note(text));
+  if (input === undefined) {
+    // The check of a file has printed the remarks.
+    const payloads = await openPayloads(source, options, (text) => isFile || out.note(text));
+    const batches = batchesOf(job, payloads);
+    // A read of a pipe may never end, and would then keep the command from failing.
+    input = { format: payloads.format, batches: isFile ? readAhead(batches) : batches };
+  }
   let lastLine = 0;
   try {
     // A pipe may block for ever, so there a signal must end the process as usual.
     const signal = isFile ? context.interrupts() : undefined;
-    for await (const batch of batchesOf(job, payloads)) {
+    for await (const batch of input.batches) {
       if (signal?.aborted === true) throw new CliError('interrupted', EXIT.INTERRUPTED);
       for await (const part of send(queen, queue, batch)) {
         const queued = part.results.filter(({ status }) => status !== 'duplicate').length;
@@ -181,7 +201,7 @@ async function push(context: CliContext, session: Session, job: Job): Promise<vo
   } catch (error) {
     progress.clear();
     const storedCount = (options.skip ?? 0) + totals.queued + totals.duplicates;
-    const isByLine = payloads.format === 'jsonl' && options.skip === undefined;
+    const isByLine = input.format === 'jsonl' && options.skip === undefined;
     const resume = isByLine ? `--from-line ${lastLine + 1}` : `--skip ${storedCount}`;
     const { expectedOffset } = options;
     const condition =
@@ -203,8 +223,12 @@ async function push(context: CliContext, session: Session, job: Job): Promise<vo
   if (lastLine === 0) context.setExitCode(EXIT.NOTHING);
 }
 
-/** Reads the whole input and returns the number of messages. */
-async function check(session: Session, job: Job, progress: Progress): Promise<number> {
+/** Reads the whole input. Returns the number of messages, and the messages if they are few enough. */
+async function check(
+  session: Session,
+  job: Job,
+  progress: Progress,
+): Promise<{ valid: number; kept: Batches | undefined }> {
   const { source, options } = job;
   // One message is stored or refused as a whole, so the broker can check it.
   const isAtomic = options.data !== undefined && options.dryRun !== true;
@@ -213,12 +237,31 @@ async function check(session: Session, job: Job, progress: Progress): Promise<nu
     progress.clear();
     session.out.note(text);
   });
-  let valid = 0;
+  let [valid, keptBytes] = [0, 0];
+  let batches: LineItem[][] | undefined = options.dryRun === true ? undefined : [];
   for await (const batch of batchesOf(job, payloads, limits)) {
     valid += batch.length;
+    for (const { line } of batch) keptBytes += ITEM_BYTES + line.text.length;
+    if (keptBytes > KEPT_BYTES_MAX || source.sizeBytes! > KEPT_BYTES_MAX) batches = undefined;
+    batches?.push(batch);
     progress.update(`Checked ${plural(valid, 'message')}${percentOf(source, batch)}`);
   }
-  return valid;
+  return { valid, kept: batches && { format: payloads.format, batches } };
+}
+
+/** Reads the next value while the caller waits for the broker. */
+async function* readAhead<T>(values: AsyncGenerator<T>): AsyncGenerator<T> {
+  try {
+    for (let next = await values.next(); next.done !== true;) {
+      // By then the request has left.
+      const ahead = sleep(0).then(() => values.next());
+      ahead.catch(() => {});
+      yield next.value;
+      next = await ahead;
+    }
+  } finally {
+    await values.return(undefined);
+  }
 }
 
 /** A dry run also works without a broker. A token that is refused here is reported by the push. */

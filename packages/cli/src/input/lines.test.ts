@@ -15,3 +15,21 @@ it.each(['\n', '\r\n', '\r'])('names the line of a bad byte, if lines end in %j'
     expect(texts).toEqual(['a', 'b']);
   }
 });
+
+it('reads the same lines wherever the chunks end', async () => {
+  const bytes = Buffer.from('\uFEFFä\r\n€\n\n\uFEFF😀\rb\r\nc\nö');
+  for (let first = 0; first <= bytes.length; first += 1) {
+    for (let second = first; second <= bytes.length; second += 1) {
+      const chunks = [[0, first], [first, second], [second]].map((it) => bytes.subarray(...it));
+      const groups = await Array.fromAsync(
+        readLines({ name: 'f', sizeBytes: 0, open: () => chunks }),
+      );
+      expect(
+        groups
+          .flat()
+          .map(({ number, text }) => `${number}${text}`)
+          .join(),
+      ).toBe('1ä,2€,3,4😀,5b,6c,7ö');
+    }
+  }
+});

@@ -2,6 +2,7 @@
 // with a byte order mark, with any kind of line ending.
 
 import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
+import { isUtf8 } from 'node:buffer';
 import { createReadStream, statSync } from 'node:fs';
 import { CliError } from '../conventions/exit.ts';
 import type { CliContext } from '../host.ts';
@@ -112,13 +113,14 @@ export async function* readLines(source: Source): AsyncGenerator<Line[]> {
   const add = (raw: string, isCut = false): void => {
     if (raw.includes('\0')) throw new TypeError('a NUL is not text');
     // Joined files have a byte order mark at the start of any line.
-    lines.push({ number, text: isInLongLine ? raw : raw.replace(/^\uFEFF/, ''), endBytes, isCut });
+    lines.push({ number, text: isInLongLine ? raw : withoutMark(raw), endBytes, isCut });
     isInLongLine = isCut;
     if (!isCut) number += 1;
   };
   const addText = (text: string): void => {
     if (text === '') return;
-    const raws = (isAfterReturn ? text.replace(/^\n/, '') : text).split(LINE_END);
+    const ending = text.includes('\r') ? LINE_END : '\n';
+    const raws = (isAfterReturn ? text.replace(/^\n/, '') : text).split(ending);
     isAfterReturn = text.endsWith('\r');
     raws[0] = rest + raws[0]!;
     rest = raws.pop()!;
@@ -127,11 +129,20 @@ export async function* readLines(source: Source): AsyncGenerator<Line[]> {
   try {
     for await (const chunk of withWholeMark(source.open())) {
       decoder ??= new TextDecoder(getBOMEncoding(chunk) ?? 'utf-8', { fatal: true });
-      // Line by line, so that the error of a bad byte has its line.
+      // After its first line, the decoder holds no part of a character.
+      const from = endOfLine(chunk, 0, decoder.encoding);
+      const whole = chunk.subarray(from, chunk.lastIndexOf(LINE_FEED) + 1);
+      const isValid = decoder.encoding === 'utf-8' && whole.length > 0 && isUtf8(whole);
+      // Otherwise line by line, so that the error of a bad byte has its line.
       for (let at = 0, end = 0; at < chunk.length; at = end) {
-        end = endOfLine(chunk, at, decoder.encoding);
+        const isWhole = isValid && at === from;
+        end = isWhole ? at + whole.length : endOfLine(chunk, at, decoder.encoding);
         endBytes += end - at;
-        addText(decoder.decode(chunk.subarray(at, end), { stream: true }));
+        addText(
+          isWhole
+            ? Buffer.from(whole.buffer, whole.byteOffset, whole.length).toString()
+            : decoder.decode(chunk.subarray(at, end), { stream: true }),
+        );
       }
       if (rest.length > (isInLongLine ? CHUNK_BYTES : LINE_BYTES_MAX)) {
         add(rest, true);
@@ -147,6 +158,10 @@ export async function* readLines(source: Source): AsyncGenerator<Line[]> {
     yield lines;
     throw lineError(source, number, 'this is not UTF-8 text, or has a NUL: save the file as UTF-8');
   }
+}
+
+function withoutMark(text: string): string {
+  return text[0] === '\uFEFF' ? text.slice(1) : text;
 }
 
 /** The position after the next line ending, whose byte is followed by a zero in UTF-16LE. */

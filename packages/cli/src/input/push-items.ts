@@ -39,6 +39,16 @@ export interface Item {
   readonly priority: number | undefined;
 }
 
+/** JSON that its reader has checked, and that is not parsed again. */
+class CheckedJson extends JsonText {
+  override readonly text: string;
+
+  constructor(text: string) {
+    super('0');
+    this.text = text;
+  }
+}
+
 /** Takes valid JSON text. Throws a CliError that says what is wrong with it. Options win over the envelope. */
 export function readItem(text: string, options: ItemOptions, isCsv: boolean): Item {
   const envelope = options.envelope === true ? readEnvelope(text) : undefined;
@@ -49,13 +59,16 @@ export function readItem(text: string, options: ItemOptions, isCsv: boolean): It
     const given = envelope?.get(field) ?? 'null';
     return given === 'null' ? undefined : nameOf(given, field);
   };
-  const given: unknown = JSON.parse(envelope?.get('headers') ?? 'null');
-  const headers = { ...readHeaders(given ?? {}), ...options.header };
+  const given = envelope?.get('headers');
+  const headers =
+    given === undefined
+      ? options.header
+      : { ...readHeaders(JSON.parse(given) ?? {}), ...options.header };
   return {
-    data: new JsonText(payload),
+    data: new CheckedJson(payload),
     partition: options.partition ?? name(options.partitionKey, 'partition'),
     transactionId: name(options.idKey, 'transactionId'),
-    headers: Object.keys(headers).length === 0 ? undefined : headers,
+    headers: headers === undefined || Object.keys(headers).length === 0 ? undefined : headers,
     delayMs: options.delay,
     deliverAt: options.deliverAt,
     priority: options.priority,

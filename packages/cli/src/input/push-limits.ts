@@ -14,6 +14,10 @@ const HEADER_NAME = /^(?!queen-)[a-z0-9._-]{1,64}$/;
 /** The SDK sends a UUID for a message without an id. */
 const MINTED_ID = '0'.repeat(36);
 
+/** More than a request has besides the texts of its one message, whose escapes take up to 6 bytes a character. */
+const FRAME_BYTES_MAX = 128;
+const ESCAPE_BYTES_MAX = 6;
+
 /** The limits that are settings of the broker. */
 export type PushLimits = Awaited<ReturnType<Queen['admin']['getCaller']>>['pushLimits'];
 
@@ -26,7 +30,7 @@ export function checkItem(queue: string, item: Item, limits: PushLimits): void {
     const rule = 'use 1 to 64 of a-z, 0-9, ".", "_" and "-", and do not start with "queen-"';
     throw new CliError(`a header cannot have the name "${badName}": ${rule}`);
   }
-  if ([partition, transactionId, ...Object.values(headers)].some((it) => /\p{Cs}/u.test(it))) {
+  if (![partition, transactionId, ...Object.values(headers)].every((it) => it.isWellFormed())) {
     throw new CliError('the partition, the id or a header has an unpaired surrogate');
   }
   within('the names of queue and partition have', bytesOf(queue + partition), NAME_BYTES_MAX);
@@ -34,6 +38,8 @@ export function checkItem(queue: string, item: Item, limits: PushLimits): void {
   if (data.text.length > DEPTH_MAX)
     within('the payload has', depthOf(data.text), DEPTH_MAX, 'levels');
   if (limits === undefined) return;
+  const length = queue.length + partition.length + transactionId.length + data.text.length;
+  if (names.length === 0 && FRAME_BYTES_MAX + length * ESCAPE_BYTES_MAX <= limits.bodyBytes) return;
   within('the message has', names.length, limits.headers, 'headers');
   within('the headers have', bytesOf(Object.entries(headers).flat().join('')), limits.headerBytes);
   const frame = { items: [{ queue, partition, transactionId, payload: 0, headers: item.headers }] };

@@ -39,7 +39,8 @@ export function membersOf(text: string): Map<string, string> {
   if (text[0] !== '{') return members;
   for (let at = text.indexOf('"'); at >= 0; at = text.indexOf('"', at)) {
     const nameEnd = stringEnd(text, at);
-    const name = JSON.parse(text.slice(at, nameEnd)) as string;
+    const raw = text.slice(at + 1, nameEnd - 1);
+    const name = raw.includes('\\') ? (JSON.parse(`"${raw}"`) as string) : raw;
     const start = text.indexOf(':', nameEnd) + 1;
     at = valueEnd(text, start);
     members.set(name, text.slice(start, at).trim());
@@ -87,7 +88,10 @@ function valueEnd(text: string, start: number): number {
 
 /** The position after the string that opens at `start`. */
 export function stringEnd(text: string, start: number): number {
-  let at = start + 1;
-  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
-  return at + 1;
+  for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let before = at - 1;
+    while (text[before] === '\\') before -= 1;
+    if ((at - before) % 2 === 1) return at + 1;
+  }
+  return text.length + 1;
 }

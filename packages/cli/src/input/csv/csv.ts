@@ -107,11 +107,12 @@ function rowReader(
           : 'quote values that contain the delimiter';
       throw new CliError(`${counts}: ${fix}`);
     }
-    const members = columns.flatMap(({ name, key, read }, i) => {
-      if (name === '' && cells[i]!.trim() === '') return [];
+    const members: string[] = [];
+    columns.forEach(({ name, key, read }, i) => {
+      if (name === '' && cells[i]!.trim() === '') return;
       if (name === '') throw new CliError(`column ${i + 1} has a value but no name in the header`);
       try {
-        return `${key}:${read(cells[i]!, style)}`;
+        members.push(`${key}:${read(cells[i]!, style)}`);
       } catch (error) {
         throw new CliError(`column "${name}": ${(error as Error).message}`);
       }
