@@ -158,6 +158,18 @@ def test_a_queue_that_is_deleted_gets_its_options_again(queen, broker, name, mon
         eventually(is_adopted)
 
 
+def test_a_job_that_fails_after_a_deletion_has_the_retries_of_its_task(queen, broker, name, monkeypatch):
+    monkeypatch.setattr("queen_ts._queues._CHECK_SECONDS", 600)
+    queen.task(name, retries=0)(lambda n: 1 / n)
+    with working(queen):
+        queen.submit(name, 1).result(60)
+        broker.api("DELETE", f"/resources/queues/{name}?force=true")
+        job = queen.submit(name, 0)
+        with pytest.raises(QueenError, match="ZeroDivisionError"):
+            job.result(60)
+    assert job.status()["attempts"] == 1
+
+
 def test_the_trace_goes_on(queen, name):
     def in_thread(_):
         span = trace.get_current_span()
@@ -270,17 +282,26 @@ def test_a_partition_runs_in_order(queen, name):
     assert sorted(seen, key=lambda it: it[0]) == [[key, n] for key in "abc" for n in range(8)]
 
 
-def test_an_ordered_task_of_another_program_needs_a_partition(queen, broker, name, monkeypatch):
-    monkeypatch.setattr("queen_ts._client._RECHECK_SECONDS", 0)
-    queen.task(name, partition=lambda it: it)(lambda _, job: job.partition)
-    broker.api("POST", "/configure", {"queue": name, "options": {}})
+def test_an_ordered_task_of_another_program_needs_a_partition(queen, broker, name):
+    def run(_, job):
+        return job.partition
+
     with Queen(broker.url) as other:
-        early = [other.submit(name) for _ in range(2)]  # until a worker has run, the mode is only the default
+        early = other.submit(name, "a")
+        queen.task(name, partition=lambda it: it)(run)
+        with working(queen), pytest.raises(QueenError, match="is ordered"):
+            early.result(60)
+        queen.task(name)(run)
         with working(queen):
-            assert [job.result(60) for job in early] == ["Default"] * 2
-            with pytest.raises(ValueError, match="partition="):
-                other.submit(name, "a")
+            queen.submit(name).result(60)
+            eventually(lambda: broker.api("GET", f"/consumer-groups/tasks/queues/{name}/mode")["mode"] == "pop")
+            assert other.submit(name).result(60) == "Default"
+        queen.task(name, partition=lambda it: it)(run)
+        with working(queen):
             assert other.submit(name, "a", partition="a").result(60) == "a"
+            eventually(lambda: broker.api("GET", f"/consumer-groups/tasks/queues/{name}/mode")["mode"] == "ordered")
+            with pytest.raises(QueenError, match="pass the partition"):
+                other.submit(name, "a")
     assert broker.api("GET", f"/jobs/counts?queue={name}")["counts"]["completed"] == 3
 
 
@@ -352,7 +373,7 @@ def test_a_proxy_and_lost_responses_change_nothing(proxy, name, monkeypatch):
     page, past = b"<html>sorry</html>", "Sun, 06 Nov 1994 08:49:37 GMT"
     faults = [(429, {"Retry-After": it}, b"") for it in ("0", "0.05", past, "soon")] + [(429, {}, page)]
     faults += [(status, {}, page) for status in (200, 302, 403, 404, 500, 502)] + [(200, {}, b'{"up":false}')]
-    routes = ["/resources", "/configure", "/consumer-groups", "/task-queues", "/pop", "/ack", "/jobs/read", "/jobs"]
+    routes = ["/task-queues", "/pop", "/ack", "/jobs/read", "/jobs"]
     seen = []
     monkeypatch.setattr("random.uniform", lambda *_: 0)  # no backoff
     proxy.faults = {route: ["lost", *faults] for route in routes}

@@ -196,6 +196,7 @@ export type { PoolView } from './messaging/pools/queries.ts';
 export {
   IN_FLIGHT_STATES,
   readGroupMode,
+  readQueueSettings,
   readInFlight,
   readReceiptKeys,
 } from './messaging/pop-mode/queries.ts';

@@ -77,8 +77,9 @@ export const JOBS: Section = {
     }),
     rule('§29 the jobs of a task that needs no order are consumed in pop mode', async (scene) => {
       await submit(scene);
-      const { text } = await scene.send('PUT', `/task-queues/${scene.queue}`, { ordered: false });
-      expect(JSON.parse(text)).toMatchObject({ mode: 'pop' });
+      await scene.send('PUT', `/task-queues/${scene.queue}`, { ordered: false });
+      const mode = await scene.get(`/consumer-groups/tasks/queues/${scene.queue}/mode`);
+      expect(mode).toMatchObject({ mode: 'pop' });
     }),
     rule('§29 a failed job is listed, retried and cancelled', async (scene) => {
       const id = await submit(scene);

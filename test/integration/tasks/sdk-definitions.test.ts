@@ -108,6 +108,52 @@ test('a worker gives its options to a queue that was deleted and created again',
   expect(await queueOf(queen, 't')).toMatchObject({ retryLimit: 5 });
 });
 
+test('a job that fails right after the deletion of its queue has the retries of its task', async () => {
+  const { queen, clock } = await start();
+  const flow = task('t', { retries: 0, run: (n) => n.length });
+  void queen.work(flow);
+  await queen.run(flow, 'text');
+  await queen.queue('t').delete();
+  const job = await queen.submit(flow, null);
+  await clock.advance(5000);
+  expect(await job.status()).toMatchObject({ state: 'failed', attempts: 1 });
+});
+
+test('an ordered task fails a job whose submitter has not known its partition', async () => {
+  const { queen } = await start();
+  const job = await queen.queue('t').submit(1, { headers: { 'partition-unknown': '1' } });
+  void queen.work(task('t', { partition: echo, run: echo }));
+  expect(await endOf(job)).toMatch(/^job_failed: .*is ordered/);
+});
+
+test('the queue of a task reads no other queue', async () => {
+  const { queen, clock } = await start();
+  const [source, early, late] = ['source', 'early', 'late'].map((it) => task(it, { run: echo }));
+  void queen.work([source, late]);
+  await clock.advance();
+  const read = (name) => queen.queue(name).config({ from: 'source' }).create();
+  await expect(read('late')).rejects.toThrow('the queue of a task cannot read others');
+  await read('early');
+  const end = queen.work(early).catch(({ message }) => message);
+  await clock.advance(HOUR);
+  expect(await end).toMatch('would share their jobs');
+});
+
+test('a dead letter takes no steps to another task', async () => {
+  const { queen, clock } = await start();
+  const first = task('first', {
+    retries: 0,
+    run: async (_, { step }) => (await step.run('load', () => null)).length,
+  });
+  void queen.work(first);
+  await queen.submit(first, null);
+  await clock.advance();
+  const [{ id }] = (await queen.queue('first').dlq().get()).messages;
+  const replay = (queue) => queen.queue('first').dlq().replay(id, { queue });
+  await expect(replay('second')).rejects.toThrow('has steps');
+  expect(await replay('first')).toMatchObject({ result: 'moved' });
+});
+
 test('a write-only caller submits, and a read-write worker makes the jobs independent', async () => {
   const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
   const { connect, errors } = await start({ env: { JWT_ENABLED: true, JWT_SECRET } });

@@ -5,21 +5,18 @@ import math
 import os
 import re
 import ssl
-import time
 import uuid
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Self
 from urllib.parse import urlsplit
 
 from ._errors import NonRetryableError, QueenError
 from ._http import Batcher, Http, Settings
-from ._queues import GROUP, create, refuse_if_ordered
-from ._task import Task, trace_headers
+from ._queues import GROUP, declare
+from ._task import UNPLACED, Task, trace_headers
 from ._values import Duration, encode, identifier, plain, seconds, whole
 from ._waits import Waits
 from ._worker import Worker
-
-_RECHECK_SECONDS = 30  # a deploy can make a task ordered
 
 
 class _Session:
@@ -29,13 +26,13 @@ class _Session:
         self.http = Http(settings)
         self.submits = Batcher(self.http, "POST /jobs", b'{"jobs":[%s]}', "jobs")
         self.waits = Waits(self.http)
-        self._shared: dict[str, tuple[asyncio.Task[None], float]] = {}
+        self._created: dict[str, asyncio.Task[Any]] = {}
 
-    async def share(self, key: str, start: Callable[[], Coroutine[Any, Any, None]], lasts: float = math.inf) -> None:
-        """Does some work once for all callers, and again after its failure or after `lasts` seconds."""
-        work, until = self._shared.get(key, (None, 0))
-        if not work or (work.done() and (work.cancelled() or work.exception() or time.monotonic() > until)):
-            self._shared[key] = (work := self.http.spawn(start())), time.monotonic() + lasts
+    async def create(self, queue: str, **body: Any) -> None:
+        """Creates a missing queue, once for all callers."""
+        work = self._created.get(queue)
+        if not work or (work.done() and (work.cancelled() or work.exception())):
+            self._created[queue] = work = self.http.spawn(declare(self.http, queue, ifMissing=True, **body))
         if not work.done():
             await asyncio.wait([work])
             if work.cancelled():
@@ -156,13 +153,15 @@ class AsyncQueen(Tasks):
         }
         job_id = uuid.uuid4().hex if id is None else _job_id(id)
         job = {"queue": task, "group": GROUP, "id": job_id, "payload": payload}
-        text = encode(job | {name: value for name, value in optional.items() if value is not None})
-        session = self._session
-        options, is_ordered = (known.options, known.is_ordered) if known else ({}, partition is not None)
-        await session.share(f"create {task}", lambda: create(session.http, task, options, is_ordered))
-        if not known and partition is None:
-            await session.share(f"check {task}", lambda: refuse_if_ordered(session.http, task), _RECHECK_SECONDS)
-        answer = await session.submits.send(text, keyed=False)
+        job |= {name: value for name, value in optional.items() if value is not None}
+        session, is_unplaced = self._session, not known and partition is None
+        if not is_unplaced:
+            await session.create(task, ordered=not known or known.is_ordered, options=known.options if known else {})
+        answer = await session.submits.send(encode(job | {"ifIndependent": True} if is_unplaced else job), keyed=False)
+        if is_unplaced and answer.get("code") == "queue_not_found":  # the first worker decides
+            answer = await session.submits.send(
+                encode(job | {"headers": trace_headers() | {UNPLACED: "1"}}), keyed=False
+            )
         if "error" in answer:
             raise QueenError(answer["error"], answer["code"], body=answer)
         return AsyncJob(self, answer["id"])

@@ -12,7 +12,7 @@ from queue import SimpleQueue
 from typing import Any
 
 from ._errors import NonRetryableError, Stopped
-from ._task import Context, Task, traced
+from ._task import UNPLACED, Context, Task, traced
 from ._values import encode, plain
 
 type Outcome = bytes | BaseException
@@ -91,6 +91,8 @@ class Attempt:
     def _invoke(self) -> Any:
         self.context.check()
         self.started_at = time.monotonic()
+        if self._task.is_ordered and UNPLACED in self._message.get("headers", ()):
+            raise NonRetryableError(f"the task {self._task.name!r} is ordered: submit this job with its partition")
         arguments = (self._task.parse(self._message["data"]), self.context)
         return self._task.run(*arguments[: len(self._task.parameters)])
 

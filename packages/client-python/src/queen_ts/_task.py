@@ -20,6 +20,9 @@ lazy from opentelemetry import propagate, trace
 from ._errors import NonRetryableError, Stopped
 from ._values import encode, plain
 
+UNPLACED = "partition-unknown"
+"""The header of a job whose submitter has not known whether its task is ordered."""
+
 
 class Context:
     """One attempt at a job: the second parameter of a task. Any thread may use it."""

@@ -14,7 +14,7 @@ from typing import Any
 
 from ._errors import NonRetryableError, PauseKeyError, QueenError, clean, describe
 from ._http import ITEMS_MAX, Batcher, Http, Settings, log, segment
-from ._queues import GROUP, adopt
+from ._queues import GROUP, Keeper
 from ._runner import Attempt, Outcome, Threads, post, start_loop
 from ._task import Task
 from ._values import encode
@@ -45,6 +45,7 @@ class Worker:
         self._tasks, self._concurrency, self._home = tasks, concurrency, home
         self._http, self._threads = Http(settings), Threads()
         self._waits = Waits(self._http)
+        self._keepers = {task.name: Keeper(self._http, task) for task in tasks}
         envelope = b'{"consumerGroup":"%s","acknowledgments":[%%s]}' % GROUP.encode()
         self._acks = Batcher(self._http, "POST /ack/batch", envelope, None)
         self._slots, self._stopping = asyncio.Semaphore(concurrency), asyncio.Event()
@@ -111,7 +112,7 @@ class Worker:
             self._stopping.set()
 
     async def _poll(self, task: Task) -> None:
-        lease_seconds = await adopt(self._http, task)
+        lease_seconds = await self._keepers[task.name].adopt()
         is_idle, refusals_end = False, 0.0
         while not self._stopping.is_set():
             free = 0
@@ -271,6 +272,8 @@ class Worker:
             return await self._ack(message, {"status": "retry", "delayMs": delay_ms}, progress=progress)
         log.error("the job %s of %r has failed", context.id, task.name, exc_info=outcome)
         status = "dlq" if isinstance(outcome, NonRetryableError) else "failed"
+        if status == "failed":  # the options of the queue decide about the retry
+            await self._keepers[task.name].check()
         return await self._ack(message, {"status": status, "error": describe(outcome)}, progress=progress)
 
     async def _pause(self, task: Task, partition: str, pause: dict[str, Any]) -> None:

@@ -119,7 +119,7 @@ export interface Routes {
     query: 'inFlight' | 'expectedVersion' | 'dryRun';
     response: ModeState;
   };
-  'PUT /api/v1/task-queues/:queue': { body: TaskOrderBody; response: ModeState };
+  'PUT /api/v1/task-queues/:queue': { body: TaskQueueBody; response: TaskQueue };
   'GET /api/v1/consumer-groups/:group/queues/:queue/inflight': {
     query: 'partition' | 'state' | 'limit' | 'after' | 'offset';
     response: InFlightAnswer;
@@ -2809,6 +2809,15 @@ type PartitionPage = {
   next: string | null;
 };
 
+type TaskQueue = {
+  queueId: string;
+  leaseTime: number;
+  /** False while jobs in flight keep the group from its mode. */
+  isSettled: boolean;
+  /** Why the group does not have its mode. */
+  problem?: string;
+};
+
 type InFlightAnswer = {
   success: true;
   mode: 'ordered' | 'pop';
@@ -4098,12 +4107,40 @@ type ModeBody = {
   readonly dryRun?: boolean | null | undefined;
 };
 
-type TaskOrderBody = {
-  /** Reject the change unless this is the current version. */
-  readonly expectedVersion?: number | null | undefined;
+type TaskQueueBody = {
   readonly ordered: boolean;
-  /** Waits up to 30 seconds for the jobs that are running, in place of a 409. */
-  readonly drain?: boolean | null | undefined;
+  readonly options?:
+    | {
+        /** Failures of one message that are redelivered. The next one creates a dead letter. Default 3. */
+        readonly retryLimit?: number | null | undefined;
+        /**
+         * Ordered groups: milliseconds that a partition waits after the 1st, 2nd, … failure of a message. The
+         * last value repeats. One number or up to 32, each from 0 to 604,800,000. Default off.
+         */
+        readonly backoffMs?: readonly number[] | number | null | undefined;
+        /**
+         * Shortens each wait of `backoffMs` by a random part of up to this share. It also applies to the
+         * `backoffMs` of groups in pop mode. From 0 to 100. Default off.
+         */
+        readonly backoffJitterPercent?: number | null | undefined;
+        /** Cancels each new job that is still open this long after it became due. Default off. */
+        readonly jobDeadlineSeconds?: number | null | undefined;
+        /** The `keepSeconds` and `ttlSeconds` of new jobs whose submit has neither. Default off. */
+        readonly jobKeepSeconds?: number | null | undefined;
+        /**
+         * Its workers replay steps, so a cancellation reaches the code of a running job before its first stored
+         * step too. Default off.
+         */
+        readonly durableSteps?: boolean | null | undefined;
+      }
+    | null
+    | undefined;
+  /** Leaves a queue that exists as it is. */
+  readonly ifMissing?: boolean | null | undefined;
+  /** Leaves the queue as it is if it still has this id. */
+  readonly queueId?: string | null | undefined;
+  /** Sets the mode of a queue that is left as it is. */
+  readonly retryMode?: boolean | null | undefined;
 };
 
 type ReclaimBody = {
@@ -4914,6 +4951,8 @@ type JobSubmission = {
   readonly priority?: number | null | undefined;
   /** Jobs that must complete first. */
   readonly dependsOn?: readonly string[] | null | undefined;
+  /** Refuses the job unless its `group` is in pop mode. */
+  readonly ifIndependent?: boolean | null | undefined;
   /** With `fail`, an unknown dependency creates the job as failed. Default: `refuse`. */
   readonly missingDependency?: 'refuse' | 'fail' | null | undefined;
   /** How long the record lasts after its end. Default: 7 days. */

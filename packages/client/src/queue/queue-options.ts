@@ -53,7 +53,7 @@ async function encryptionOf(http: HttpClient, queue: string): Promise<QueueConfi
 }
 
 /** False also if the caller may not read the queue: its options must then stay. */
-export async function isNew(http: HttpClient, queue: string): Promise<boolean> {
+async function isNew(http: HttpClient, queue: string): Promise<boolean> {
   const isMissing = async (read: Promise<unknown>): Promise<boolean> => {
     try {
       await read;

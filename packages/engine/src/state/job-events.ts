@@ -93,6 +93,8 @@ export interface JobEvents {
   reportsFailure(message: GroupMessage): boolean;
   /** The priority of the job that has failed with this dead letter of a queue and partition, if any has. */
   priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined;
+  /** Whether that job has durable steps. */
+  hasSteps(letter: ReplayedLetter, queue: QueueState, partition: string): boolean;
   /** A dead letter's copy is now the newest message of a partition. */
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
   /** Whether an open job has the key of the caller's job `id`, or a child of that job is lost. */

@@ -255,7 +255,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   subscribe: [post(`${G}/subscription`, { subscriptionTimestamp: EPOCH })],
   seekQueue: [post(`${G}/queues/orders/seek`, { toEnd: true })],
   seekPartition: [post(`${G}/queues/orders/partitions/waiting/seek`, { toEnd: true })],
-  setTaskOrder: [() => ['PUT', '/task-queues/orders', { ordered: false }]],
+  declareTask: [() => ['PUT', '/task-queues/orders', { ordered: false }]],
   setGroupMode: [() => ['PUT', `${W}/mode`, { mode: 'ordered', inFlight: 'force' }]],
   showGroupMode: [get(`${W}/mode`)],
   deleteGroupMode: [remove(`${W}/mode?inFlight=force`)],

@@ -1,21 +1,20 @@
-// Gives the queue of a task its options and its mode. A worker sets them at each start. Any other caller only creates a
-// queue that is missing, so that an old instance of a service does not undo a deploy.
+// Tells the broker what a task asks of its queue.
 
-import type { ModeState } from '../../admin/responses.ts';
 import type { Connection } from '../../core/connection.ts';
-import { messageOf } from '../../errors.ts';
+import { messageOf, toQueenError } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import type { HttpClient } from '../../http/http-client.ts';
-import type { BodyOf } from '../../http/routes.ts';
+import { Persistence } from '../../http/persistence.ts';
+import type { BodyOf, ResponseOf } from '../../http/routes.ts';
 import { callScope } from '../../platform/isolation.ts';
-import { isNew, lookUpOptions } from '../../queue/queue-options.ts';
-import { TASK_GROUP } from './definition.ts';
+import { sleep } from '../../platform/time.ts';
+import { lookUpOptions } from '../../queue/queue-options.ts';
 import type { Policy } from './definition.ts';
 
-const MODE = '/api/v1/consumer-groups/:group/queues/:queue/mode';
+const ROUTE = 'PUT /api/v1/task-queues/:queue';
 
-/** Workers renew their leases, so this is how long the jobs of a dead worker wait. */
-const LEASE_SECONDS = 30;
+/** Between two tries to change the mode, and two checks of the queue. */
+const PAUSE_MS = 30_000;
 
 /** For each client: true for the queues that it has seen to, and the requests that are under way. */
 const PREPARED = new WeakMap<HttpClient, Map<string, true | Promise<void>>>();
@@ -27,7 +26,7 @@ export function prepareQueue(http: HttpClient, policy: Policy): Promise<void> | 
   if (queues.get(policy.queue) === true) return undefined;
   const key = policy.queue + callScope();
   if (!queues.has(key)) {
-    const created = create(http, policy).finally(() => queues.delete(key));
+    const created = declare(http, policy, { ifMissing: true }).finally(() => queues.delete(key));
     queues.set(
       key,
       created.then(() => void queues.set(policy.queue, true)),
@@ -36,103 +35,109 @@ export function prepareQueue(http: HttpClient, policy: Policy): Promise<void> | 
   return queues.get(key) as Promise<void>;
 }
 
-async function create(http: HttpClient, policy: Policy): Promise<void> {
-  const { queue } = policy;
-  if (!(await isNew(http, queue))) return;
-  const named = Object.entries(optionsOf(policy)).filter(([, value]) => value !== null);
-  const options = { preset: 'jobs', leaseTime: LEASE_SECONDS, ...Object.fromEntries(named) };
-  try {
-    await http.call('POST /api/v1/configure', { body: { queue, options: options as never } });
-    if (!policy.isOrdered) await setMode(http, policy, { expectedVersion: 0 });
-  } catch (error) {
-    // With 409, a worker was faster.
-    if ((error as QueenError).status !== 403 && (error as QueenError).status !== 409) throw error;
+/** Keeps the queue of one task as its definition asks, for as long as a worker runs. */
+export class QueueKeeper {
+  readonly #connection: Connection;
+  readonly policy: Policy;
+  readonly #stopped: AbortSignal;
+  /** Undefined if the caller may not configure it. */
+  #queueId: string | undefined;
+  #isSettled = true;
+  #isRetrying = false;
+  #checkAtMs = Infinity;
+  #check: Promise<void> | undefined;
+
+  constructor(connection: Connection, policy: Policy, stopped: AbortSignal) {
+    this.#connection = connection;
+    this.policy = policy;
+    this.#stopped = stopped;
+  }
+
+  /** Applies the definition. It outlasts an outage, as polls do. */
+  async adopt(): Promise<void> {
+    const { http, log, settings } = this.#connection;
+    const { queue } = this.policy;
+    const persistence = new Persistence(http);
+    while (!this.#stopped.aborted) {
+      try {
+        await this.#declare();
+        if (this.#queueId !== undefined) return;
+        const text = `this worker may not configure the queue "${queue}", so the options and the mode of that queue apply: start a worker with the role read-write once`;
+        const isAdopted = (await lookUpOptions(http, queue))?.durableSteps;
+        return log(isAdopted ? 'warn' : 'error', text, { queue });
+      } catch (error) {
+        const pauseMs = persistence.failed(toQueenError(error, 'internal'));
+        if (pauseMs === undefined || this.#stopped.aborted) throw error;
+        if (pauseMs === 0) continue;
+        const text = `the queue of a task was not configured, retrying: ${messageOf(error)}`;
+        log(persistence.failureCount === 1 ? 'error' : 'warn', text, { queue });
+        await sleep(settings.timers, pauseMs, this.#stopped);
+      }
+    }
+  }
+
+  onDelivery(): void {
+    if (this.#connection.http.now() >= this.#checkAtMs) void this.check();
+  }
+
+  /** After a deletion, a poll creates the queue again, without options. Never rejects. */
+  async check(): Promise<void> {
+    const { queue } = this.policy;
+    if (this.#queueId === undefined || this.#stopped.aborted) return;
+    this.#check ??= this.#declare()
+      .catch((error: unknown) => {
+        const text = `the queue of a task was not checked: ${messageOf(error)}`;
+        this.#connection.log('warn', text, { queue });
+      })
+      .finally(() => (this.#check = undefined));
+    await this.#check;
+  }
+
+  async #declare(): Promise<void> {
+    const { http, log } = this.#connection;
+    const policy = this.policy;
+    const retryMode = !this.#isSettled;
+    this.#checkAtMs = http.now() + PAUSE_MS;
+    const found = await declare(http, policy, { queueId: this.#queueId, retryMode });
+    if (found === undefined) return;
+    if (found.problem) log(retryMode ? 'warn' : 'error', found.problem, { queue: policy.queue });
+    this.#queueId = found.queueId;
+    this.#isSettled = found.isSettled;
+    if (!this.#isRetrying) void this.#settleMode();
+  }
+
+  async #settleMode(): Promise<void> {
+    this.#isRetrying = true;
+    while (!this.#isSettled && !this.#stopped.aborted) {
+      await sleep(this.#connection.settings.timers, PAUSE_MS, this.#stopped);
+      await this.check();
+    }
+    this.#isRetrying = false;
   }
 }
 
-/** Applies the options of a worker's definition, and resolves with the queue's id. It logs if the caller may not. */
-export async function adoptQueue(
-  { http, log }: Connection,
-  policy: Policy,
-): Promise<string | undefined> {
-  const { queue } = policy;
-  const isMissing = await isNew(http, queue);
-  const current = isMissing ? undefined : await lookUpOptions(http, queue);
+/** Undefined if the caller may not. Null restores a default, so an option that a deploy removes also leaves the queue. */
+async function declare(
+  http: HttpClient,
+  { queue, isOrdered: ordered, retries, backoffMs, deadlineMs, keepMs }: Policy,
+  how: Omit<BodyOf<typeof ROUTE>, 'ordered'>,
+): Promise<ResponseOf<typeof ROUTE> | undefined> {
   const options = {
-    ...((isMissing || (current && !current.preset)) && { preset: 'jobs' as const }),
-    ...(isMissing && { leaseTime: LEASE_SECONDS }),
-    ...optionsOf(policy),
-    durableSteps: true,
-  };
-  try {
-    return (await http.call('POST /api/v1/configure', { body: { queue, options } })).queueId;
-  } catch (error) {
-    if ((error as QueenError).status !== 403) throw error;
-    const text = `this worker may not configure the queue "${queue}", so the options of that queue apply outside steps`;
-    log(current?.durableSteps ? 'warn' : 'error', text, { queue });
-    return undefined;
-  }
-}
-
-/** `draining` and `refused` call for another try. */
-export type ModeOutcome = 'settled' | 'draining' | 'refused';
-
-/** Applies its mode, or logs why it cannot. Only the first try holds back deliveries for that. */
-export async function adoptMode(
-  { http, log }: Connection,
-  policy: Policy,
-  previous?: ModeOutcome,
-): Promise<ModeOutcome> {
-  const { queue, isOrdered } = policy;
-  const mode = isOrdered ? 'ordered' : 'pop';
-  let found: ModeState | undefined;
-  try {
-    found = await http.call(`GET ${MODE}`, { params: { queue, group: TASK_GROUP } });
-  } catch (error) {
-    if ((error as QueenError).retryable) throw error;
-  }
-  if (found?.mode === mode && found.state === 'active') return 'settled';
-  if (found?.state === 'draining' && previous !== undefined) return previous;
-  // In pop mode, a drain would also wait for the jobs that are suspended.
-  const drain = previous === undefined && !(isOrdered && found?.inFlight.waiting);
-  try {
-    return (await setMode(http, policy, { drain })).mode === mode ? 'settled' : 'draining';
-  } catch (error) {
-    const { retryable, status } = error as QueenError;
-    if (retryable) throw error;
-    const effect = isOrdered ? 'are not in order' : 'wait for each other';
-    const cause =
-      status === 409
-        ? 'none of them is running or suspended'
-        : `a worker with the role read-write starts (${messageOf(error)})`;
-    const text = `the jobs of "${queue}" ${effect}: their group "${TASK_GROUP}" gets the mode "${mode}" when ${cause}`;
-    log(found === undefined || previous === 'refused' ? 'warn' : 'error', text, { queue });
-    return status === 409 ? 'refused' : 'settled';
-  }
-}
-
-/** Null restores the default, so an option that a deploy removes from the task also leaves the queue. */
-function optionsOf({ retries, backoffMs, deadlineMs, keepMs }: Policy) {
-  return {
     retryLimit: retries ?? null,
     backoffMs: backoffMs ?? null,
     backoffJitterPercent: backoffMs === undefined ? null : 0,
     jobDeadlineSeconds: secondsOf(deadlineMs),
     jobKeepSeconds: secondsOf(keepMs),
+    ...(!how.ifMissing && { durableSteps: true }),
   };
+  try {
+    return await http.call(ROUTE, { params: { queue }, body: { ordered, options, ...how } });
+  } catch (error) {
+    if ((error as QueenError).status === 403) return undefined;
+    throw error;
+  }
 }
 
 function secondsOf(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.ceil(ms / 1000);
-}
-
-function setMode(
-  http: HttpClient,
-  { queue, isOrdered: ordered }: Policy,
-  change: Omit<BodyOf<'PUT /api/v1/task-queues/:queue'>, 'ordered'>,
-): Promise<ModeState> {
-  return http.call('PUT /api/v1/task-queues/:queue', {
-    params: { queue },
-    body: { ordered, ...change },
-  });
 }

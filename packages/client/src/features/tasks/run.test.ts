@@ -406,7 +406,7 @@ test.each([
   ['finally()', (step, wait) => [wait().finally(() => {}), nap(step)]],
   ['a function around the wait', (step, wait) => [(async () => await wait())(), nap(step)]],
   ['a function around the sleep', (step, wait) => [wait(), (async () => await nap(step))()]],
-  ['all() inside it', (step, wait) => [Promise.all([wait(), 1]), nap(step)]],
+  ['all() inside it', (step, wait) => [Promise.all([wait(), Promise.resolve()]), nap(step)]],
 ])('a race that is hidden by %s fails the job with the cure', async (_name, members) => {
   for (const atMs of [10, 30]) {
     const job = jobWith([atMs]);

@@ -2,6 +2,7 @@
 
 import type { Consumers } from '../../consume/consumers.ts';
 import { Listeners } from '../../consume/events.ts';
+import { ackOf, NonRetryableError } from '../../consume/failure.ts';
 import type { Context } from '../../consume/handler-context.ts';
 import type { Handler, WorkerSettings } from '../../consume/handler.ts';
 import type { Message } from '../../consume/message.ts';
@@ -15,13 +16,16 @@ import type { Policy } from './definition.ts';
 import { Delivery } from './delivery.ts';
 import { WAKE_EVENT } from './history.ts';
 import type { Port, Runtime } from './port.ts';
-import { QueueKeeper } from './queue-keeper.ts';
+import { QueueKeeper } from './queues.ts';
 import { Runs } from './runs.ts';
 import { submitterOf } from './submit.ts';
 import { ThreadPool } from './thread-pool.ts';
 import type { TaskWorker, ThreadOptions, WorkOptions } from './types.ts';
 
 const CONCURRENCY = 10;
+
+/** The header of a job whose submitter has not known whether its task is ordered. */
+const UNPLACED = 'partition-unknown';
 
 /** Where the code of the tasks runs. */
 interface Executor {
@@ -123,8 +127,18 @@ class StartingWorker {
   readonly handler: Handler<Message & { queue?: string }> = (message, context) => {
     const queue = this.settings.queue ?? message.queue!;
     const { connection } = this.#consumers;
-    this.#keepers.get(queue)!.onDelivery();
-    return this.#executor.deliver(new Delivery(connection, queue, message, context as Context));
+    const keeper = this.#keepers.get(queue)!;
+    keeper.onDelivery();
+    if (keeper.policy.isOrdered && message.headers?.[UNPLACED] !== undefined)
+      throw new NonRetryableError(
+        `the task "${queue}" is ordered: submit this job with its partition`,
+      );
+    const delivery = new Delivery(connection, queue, message, context as Context);
+    return this.#executor.deliver(delivery).catch(async (error: unknown) => {
+      // The options of the queue decide about the retry.
+      if (ackOf(error).status === 'failed') await keeper.check();
+      throw error;
+    });
   };
 
   start(): void {

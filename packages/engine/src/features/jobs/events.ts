@@ -48,6 +48,7 @@ import {
   JOB_FLAG,
   concernsGroup,
   hasFlag,
+  isDurable,
   isJobFor,
   isOpenState,
   isPending,
@@ -450,6 +451,11 @@ export class JobTracker implements JobEvents {
   priorityOf(letter: ReplayedLetter, queue: QueueState, partition: string): number | undefined {
     const job = this.#jobOfLetter(letter, queue, partition);
     return job && priorityOfJob(job);
+  }
+
+  hasSteps(letter: ReplayedLetter, queue: QueueState, partition: string): boolean {
+    const job = this.#jobOfLetter(letter, queue, partition);
+    return job !== undefined && isDurable(job);
   }
 
   #jobOfLetter(letter: ReplayedLetter, queue: QueueState, partition: string): Job | undefined {

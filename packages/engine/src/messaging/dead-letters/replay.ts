@@ -32,6 +32,13 @@ import { deadLetterRow } from './id.ts';
 import { readDeadLetter } from './record.ts';
 import { RUN_BYTES, Reservations } from './reservations.ts';
 
+const HAS_STEPS: Refused = {
+  kind: 'refused',
+  code: 'bad_request',
+  message:
+    'the job of this dead letter has steps, which another task would take for its own: replay it to its own queue, or submit a new job',
+};
+
 /** Plans a replay. */
 export function planReplayDeadLetter(
   context: PlanContext,
@@ -53,10 +60,11 @@ export function planReplayDeadLetter(
   const headers = withOriginalId(record.headers, record.transactionId);
   const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
   const jobPriority = context.jobs.priorityOf(letter, source, home);
-  const isJob = jobPriority !== undefined;
+  const takesSteps = queue !== source.name && context.jobs.hasSteps(letter, source, home);
   const refusal =
     refuseLongNames(command, queue, partition) ??
-    (isReserved ? refuseReservation(context, source, queue, isJob) : undefined) ??
+    (takesSteps ? HAS_STEPS : undefined) ??
+    (isReserved ? refuseReservation(context, source, queue, jobPriority) : undefined) ??
     (isReserved ? refuseGuessedGroup(command, state.groups.get(groupNumber)!) : undefined);
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
@@ -139,7 +147,7 @@ function refuseReservation(
   context: PlanContext,
   source: QueueState,
   queue: string,
-  isJob: boolean,
+  jobPriority: number | undefined,
 ): Refused | undefined {
   if (source.routing?.retiredFrom !== undefined) {
     const message =
@@ -150,7 +158,7 @@ function refuseReservation(
     const { table } = context.state.feature(Reservations);
     const growth = featureGrowth('replays', RUN_BYTES, () => table.count * RUN_BYTES);
     // A retry lets a job finish. A token could take that part of the reserve from its tenant's servers.
-    const isFinishing = isJob && context.scope.narrowing === undefined;
+    const isFinishing = jobPriority !== undefined && context.scope.narrowing === undefined;
     return context.quotas.refuseStateGrowth(context, { ...growth, isFinishing });
   }
   const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';

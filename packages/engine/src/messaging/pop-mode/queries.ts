@@ -1,7 +1,12 @@
 // Reads of a group's consumption mode and its in-flight messages.
 
 import { resolvePopOptions } from '@queen-ts/protocol';
-import type { Consumption, ReceiptKey, ResolvedPopOptions } from '@queen-ts/protocol';
+import type {
+  ConfigureOutcome,
+  Consumption,
+  ReceiptKey,
+  ResolvedPopOptions,
+} from '@queen-ts/protocol';
 import { IN_ORDER } from '../../state/queue-state.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { readyUs } from '../../state/readiness.ts';
@@ -48,6 +53,18 @@ export function* readGroupMode(
   const consumption = group?.consumption ?? IN_ORDER;
   const inFlight = yield* countInFlight(view, queue, group);
   return { consumption, options: resolvePopOptions(consumption.options, queue.options), inFlight };
+}
+
+/** The id and the options of a queue; undefined when there is none. */
+export function* readQueueSettings(
+  view: EngineView,
+  name: string,
+): Read<
+  (Pick<ConfigureOutcome, 'queueId' | 'options'> & { readonly isReader: boolean }) | undefined
+> {
+  if (view.spend(1)) yield;
+  const queue = view.queueNamed(name);
+  return queue && { queueId: queue.id, options: queue.options, isReader: queue.isReader };
 }
 
 function* countInFlight(

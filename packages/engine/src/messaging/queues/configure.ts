@@ -24,6 +24,13 @@ import type { Reading } from '../routing/rules.ts';
 
 const MIN_POP_WAIT_TIME_MS_MAX = 60_000;
 
+const TASK_READS: Refused = {
+  kind: 'refused',
+  code: 'reading_queue',
+  message:
+    'the queue of a task cannot read others, because it would share their jobs and steps: remove from or durableSteps',
+};
+
 /** Plans a configuration. A change that changes nothing has no effect. */
 export function planConfigure(
   context: PlanContext,
@@ -64,6 +71,7 @@ export function planConfigure(
     ? refuseTopicEnd(context, ended)
     : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0);
   if (problem !== undefined) return problem;
+  if (options.durableSteps && reading.wanted.length + reading.awaited.length > 0) return TASK_READS;
   const cycle = refuseCycle(context, command.queue, reading, options);
   if (cycle !== undefined) return cycle;
   if (ended) endTopic(context, ended);

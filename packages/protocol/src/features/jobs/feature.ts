@@ -28,6 +28,8 @@ export interface JobItem extends SentMessage {
   readonly dependsOn: readonly string[];
   /** Creates the job as failed if a dependency is unknown, which otherwise refuses it. */
   readonly missingDependency?: 'fail';
+  /** Refuses the job unless its group is in pop mode. */
+  readonly ifIndependent?: true;
   /** A child whose partition the leader may choose. */
   readonly isUnplaced?: true;
   readonly ttlSeconds: number;
@@ -80,7 +82,9 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   priority: 'store',
   growsDisk: true,
   clusterVersion: ({ calls, items }) =>
-    versionOfCapability(calls || items.some((it) => it.delayUsMax) ? 'durableSteps' : 'jobs'),
+    versionOfCapability(
+      calls || items.some((it) => it.delayUsMax ?? it.ifIndependent) ? 'durableSteps' : 'jobs',
+    ),
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items, calls }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, bytesOfWrite(calls)),

@@ -46,6 +46,7 @@ const FIELDS = new FieldNames([
   'maxDelayMs',
   'dependsOn',
   'missingDependency',
+  'ifIndependent',
   'ttlSeconds',
   'keepSeconds',
   'priority',
@@ -257,6 +258,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     priority,
     dependsOn,
     ...missingDependencyIn(sent),
+    ...ifIndependentIn(sent),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? JOB_LIFETIMES.ttlSeconds,
     keepSeconds: secondsIn(sent, 'keepSeconds') ?? JOB_LIFETIMES.keepSeconds,
     ...((sent.has('ttlSeconds') || sent.has('keepSeconds')) && { hasOwnLifetime: true }),
@@ -327,6 +329,12 @@ function missingDependencyIn(sent: Sent): Pick<JobItem, 'missingDependency'> | u
   if (choice === 'refuse') return undefined;
   if (choice === 'fail') return { missingDependency: choice };
   throw bad('missingDependency must be "refuse" or "fail"');
+}
+
+function ifIndependentIn(sent: Sent): Pick<JobItem, 'ifIndependent'> | undefined {
+  const ifIndependent = readBoolean(sent.get('ifIndependent') ?? false);
+  if (ifIndependent === undefined) throw bad('ifIndependent must be true or false');
+  return ifIndependent ? { ifIndependent } : undefined;
 }
 
 function followUpIn(

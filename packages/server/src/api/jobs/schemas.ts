@@ -52,6 +52,10 @@ export const JobSubmission = z.object({
     .max(JOB_LIMITS.dependencies)
     .nullish()
     .describe('Jobs that must complete first.'),
+  ifIndependent: z
+    .boolean()
+    .nullish()
+    .describe('Refuses the job unless its `group` is in pop mode.'),
   missingDependency: z
     .enum(['refuse', 'fail'])
     .nullish()

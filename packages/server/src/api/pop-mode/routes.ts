@@ -1,17 +1,12 @@
 // Pop mode: how groups consume, what is in flight for them, and receipts.
 
 import { IN_FLIGHT_STATES, readGroupMode } from '@queen-ts/engine';
-import {
-  CONFIGURED_QUEUE_DEFAULTS,
-  CONSUMPTION,
-  resolvePopOptions,
-  TASK_GROUP,
-} from '@queen-ts/protocol';
-import { BAD_QUERY } from '../../http/operation.ts';
+import { CONFIGURED_QUEUE_DEFAULTS, CONSUMPTION, resolvePopOptions } from '@queen-ts/protocol';
+import { BAD_QUERY, NEW_QUEUE_ERRORS } from '../../http/operation.ts';
 import { newReceiptSecret } from '../../security/receipts/receipts.ts';
 import { feature, mayTake, parameter, returns, route, takes } from '../contract/index.ts';
 import { readState, submitCommand } from '../control.ts';
-import { MILLISECONDS, PARTITION_ID } from '../examples.ts';
+import { MILLISECONDS, PARTITION_ID, QUEUE_ID } from '../examples.ts';
 import {
   changeMode,
   definedOptions,
@@ -24,16 +19,11 @@ import {
 } from './group-mode.ts';
 import { renew } from './renew.ts';
 import * as schemas from './schemas.ts';
+import { declareTask } from './task-queue.ts';
 
 /** Receipts look like this. */
 const RECEIPT = 'r1.1.BAIBABEBAA.mUw8rC0nZ3v9k1qT6y5xbA';
 const NEWER_RECEIPT = 'r1.1.BAIBABEBAQ.Qd2pX7sLhE4cW0aYf8uJ9g';
-
-/** All jobs of a task may be in one partition, so it gets the highest cap. */
-const INDEPENDENT_TASKS = { maxInFlight: 20_000, lateAck: 'accept' } as const;
-
-/** How long a worker that starts may hold back deliveries, while it waits for the jobs that are running. */
-const TASK_DRAIN_MS = 30_000;
 
 const NOTHING = { leased: 0, waiting: 0, holes: 0, partitions: 0, latestDeadline: null };
 
@@ -134,27 +124,23 @@ export const POP_MODE_API = feature({ section: 'Consumer groups', scope: 'tenant
   }),
   route({
     on: 'PUT /api/v1/task-queues/:queue',
-    id: 'setTaskOrder',
+    id: 'declareTask',
     role: 'read-write',
-    summary: 'Says whether the jobs of a task run in order, by the mode of the group `tasks`.',
+    input: { createsNames: true },
+    summary: 'Gives the queue of a task its options, and its group `tasks` its mode.',
     description: 'A worker may do that, because it ends no lease and changes no other group.',
-    body: takes(schemas.TaskOrderBody, { independent: { ordered: false, drain: true } }),
-    responses: CHANGE_RESPONSES,
-    handle(call) {
-      const { ordered, drain, expectedVersion } = call.body;
-      return changeMode(
-        { ...call, params: { ...call.params, group: TASK_GROUP } },
-        {
-          mode: ordered ? CONSUMPTION.ORDERED : CONSUMPTION.POP,
-          options: ordered ? {} : INDEPENDENT_TASKS,
-          replacesOptions: false,
-          inFlight: drain === true ? 'drain' : 'refuse',
-          drainTimeoutMs: TASK_DRAIN_MS,
-          expectedVersion: expectedVersion ?? undefined,
-          isDryRun: false,
-        },
-      );
+    body: takes(schemas.TaskQueueBody, {
+      independent: { ordered: false, options: { retryLimit: 5 } },
+    }),
+    responses: {
+      200: returns(
+        schemas.TaskQueue,
+        { queueId: QUEUE_ID, leaseTime: 30, isSettled: true },
+        'The queue exists.',
+      ),
     },
+    errors: [...NEW_QUEUE_ERRORS, 'reading_queue'],
+    handle: declareTask,
   }),
   route({
     on: 'GET /api/v1/consumer-groups/:group/queues/:queue/mode',

@@ -9,6 +9,7 @@ import {
   WAIT_MS_MAX,
 } from '@queen-ts/protocol';
 import { z } from 'zod';
+import { QueueOptionsPatch } from '../configure/schemas.ts';
 import { Count, Milliseconds, PartitionId } from '../fields.ts';
 
 const Window = z.int().min(INVISIBLE_MS_MIN).max(POP_DURATION_MS_MAX);
@@ -87,12 +88,28 @@ export const ModeBody = z.object({
   dryRun: z.boolean().nullish(),
 });
 
-export const TaskOrderBody = ModeBody.pick({ expectedVersion: true }).extend({
+/** `PUT /task-queues/:queue`. */
+export const TaskQueueBody = z.object({
   ordered: z.boolean(),
-  drain: z
-    .boolean()
-    .nullish()
-    .describe('Waits up to 30 seconds for the jobs that are running, in place of a 409.'),
+  options: QueueOptionsPatch.pick({
+    retryLimit: true,
+    backoffMs: true,
+    backoffJitterPercent: true,
+    jobDeadlineSeconds: true,
+    jobKeepSeconds: true,
+    durableSteps: true,
+  } as never).nullish(),
+  ifMissing: z.boolean().nullish().describe('Leaves a queue that exists as it is.'),
+  queueId: z.string().nullish().describe('Leaves the queue as it is if it still has this id.'),
+  retryMode: z.boolean().nullish().describe('Sets the mode of a queue that is left as it is.'),
+});
+
+/** Its response. */
+export const TaskQueue = z.object({
+  queueId: z.string(),
+  leaseTime: z.number(),
+  isSettled: z.boolean().describe('False while jobs in flight keep the group from its mode.'),
+  problem: z.string().optional().describe('Why the group does not have its mode.'),
 });
 
 const InFlight = z.object({

@@ -116,6 +116,16 @@ function mayBeHeld({ delayUs, dependsOn, followUp }: JobItem): boolean {
   return delayUs + dependsOn.length > 0 || followUp === true;
 }
 
+/** Only its definition knows the partition of a job, and the default one could put that job out of order. */
+function refuseOrdered(item: JobItem, queue: QueueState | undefined): ItemError | undefined {
+  const group = queue?.groupByName(item.group ?? '');
+  if (group?.isPopMode && group.consumption.drain === undefined) return undefined;
+  if (group === undefined)
+    return { code: 'queue_not_found', message: `no worker has used ${shown(item.queue)} yet` };
+  const message = `the task ${shown(item.queue)} is ordered: pass the partition that its definition gives, or else "Default"`;
+  return { code: 'bad_request', message };
+}
+
 /** Sums up what the items need. */
 class Admission {
   growthBytes = 0;
@@ -187,6 +197,7 @@ class Admission {
       const refusal =
         (checksId ? refuseRememberedId(this.#context, item, id) : undefined) ??
         this.#refuseWait(position, item) ??
+        (item.ifIndependent && refuseOrdered(item, queue)) ??
         this.#refuseQueue(item, queue) ??
         this.#reserve(item, queue);
       if (refusal !== undefined) return refusal;
