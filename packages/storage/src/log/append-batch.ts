@@ -23,63 +23,27 @@ interface Writer {
   readonly packer: Packer;
 }
 
-/** By position in a batch: the result of `Packer.compressPooled` for that entry, if there is one. */
+/** By position in a batch: the result of `Packer.compressAhead` for that entry, if there is one. */
 export type Compressions = readonly (Promise<PushCompressed> | undefined)[];
 
-/**
- * Resolves with the checksum of the last record once all entries are durable. Calls must not overlap. While the pool
- * compresses an entry, the earlier ones are written, so a crash can leave a prefix of the entries.
- * Once the result has settled, no entry is read.
- */
+/** Writes the entries in one synced batch, and resolves with the checksum of the last record. Calls must not overlap. */
 export async function writeAppendBatch(
-  writer: Writer,
-  batch: AppendBatch,
-  prepared: Compressions = [],
-): Promise<number> {
-  const { packer } = writer;
-  const compressions = batch.entries.map((entry, i) =>
-    packer.isForPool(entry) ? (prepared[i] ?? packer.compressPooled(entry)) : undefined,
-  );
-  try {
-    return await writeInOrder(writer, batch, compressions);
-  } catch (error) {
-    await packer.idle;
-    throw error;
-  }
-}
-
-async function writeInOrder(
   { db, packer }: Writer,
   { truncated, entries, previousChecksum }: AppendBatch,
-  compressions: Compressions,
+  prepared: Compressions = [],
 ): Promise<number> {
   const operations: LogWrite[] = [];
   for (const { index, chunk } of truncated) {
     operations.push({ type: 'del', key: logKey(index, chunk) });
   }
   let checksum = previousChecksum;
-  // Stays set after a failure, so that no later entry is written.
-  let writing: Promise<void> | undefined;
   for (const [i, entry] of entries.entries()) {
-    const compression = compressions[i];
-    if (compression && i > 0 && writing === undefined && (await isPending(compression))) {
-      // Each part is synced, because LevelDB does not sync a write-ahead file when it begins the next.
-      writing = db.batch(operations.splice(0), { sync: true });
-      writing.then(
-        () => (writing = undefined),
-        () => undefined,
-      );
-    }
     const { header } = encodeRecord(entry, checksum);
     checksum = header.checksum;
+    const compression = prepared[i];
     if (compression) (await compression)(operations, header);
     else packer.pushEntry(operations, header, entry);
   }
-  if (writing !== undefined) await writing;
   await db.batch(operations, { sync: true });
   return checksum;
-}
-
-async function isPending(promise: Promise<unknown>): Promise<boolean> {
-  return (await Promise.race([promise, Promise.resolve()])) === undefined;
 }

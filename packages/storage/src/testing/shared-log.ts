@@ -11,7 +11,7 @@ import { entryOf, THREAD } from './fixtures.ts';
 
 const PAYLOAD = entryOf({ index: 1, payloadBytes: 540_000, isCompressible: true }).payload;
 
-/** An entry that is large enough for the pool. Its payload follows from its index and `seed`. */
+/** An entry that is large enough to be compressed ahead. Its payload follows from its index and `seed`. */
 export function largeEntry(index: number, { term = 1, seed = 0 } = {}): Entry {
   const from = 100 * index + seed;
   return { ...entryOf({ index, term }), payload: PAYLOAD.subarray(from, from + 530_000) };

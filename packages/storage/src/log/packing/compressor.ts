@@ -1,6 +1,5 @@
 // Decides for each value whether compressing it pays, and stops trying for a while where it does not.
 
-import type { PooledZstd } from './zstd-pool.ts';
 import { createZstd, frameBytesMax } from './zstd.ts';
 import type { Level, Zstd } from './zstd.ts';
 
@@ -12,9 +11,7 @@ const VALUE_BYTES_MAX = 1_048_576;
 const SHARE_MAX = 0.7;
 /** The limit of the backoff, which doubles with each value that does not compress well. */
 const SKIPPED_MAX = 128;
-/** Handing a smaller value to the pool costs about as much as compressing it. */
-const POOLED_BYTES_MIN = 8192;
-/** The frames of the pool share buffers of this size. */
+/** The frames that are kept share buffers of this size. */
 const FRAME_BUFFER_BYTES = 65_536;
 
 /** Gives the frames of values; see {@link Compressor.compress}. */
@@ -48,39 +45,19 @@ export class Compressor {
     return this.#judge(value, size) ? this.#scratch.subarray(0, size) : undefined;
   }
 
-  /**
-   * Like {@link compress} for each value, but in parallel. The frames stay valid.
-   * Calls must not overlap. No value is read after the result has settled.
-   */
-  async compressAll(
-    values: readonly Uint8Array[],
-    pool: readonly PooledZstd[],
-  ): Promise<(Uint8Array | undefined)[]> {
-    const frames = values.map((): Uint8Array | undefined => undefined);
+  /** Like {@link compress} for each value, but the frames stay valid. */
+  compressAll(values: readonly Uint8Array[]): (Uint8Array | undefined)[] {
     let free = new Uint8Array(0);
-    const keep = (i: number, frame: Uint8Array | undefined): void => {
-      if (frame === undefined) return;
+    return values.map((value) => {
+      const frame = this.compress(value);
+      if (frame === undefined) return undefined;
       if (free.length < frame.length)
         free = Buffer.allocUnsafeSlow(Math.max(frame.length, FRAME_BUFFER_BYTES));
       free.set(frame);
-      frames[i] = free.subarray(0, frame.length);
+      const kept = free.subarray(0, frame.length);
       free = free.subarray(frame.length);
-    };
-    // All contexts take their values from this one iterator.
-    const waiting = values.entries();
-    const work = async (context: PooledZstd): Promise<void> => {
-      for (const [i, value] of waiting) {
-        if (value.length < POOLED_BYTES_MIN) keep(i, this.compress(value));
-        else if (this.#shouldTry(value)) {
-          const frame = await context.compress(value);
-          if (this.#judge(value, frame.length)) keep(i, frame);
-        }
-      }
-    };
-    for (const result of await Promise.allSettled(pool.map(work))) {
-      if (result.status === 'rejected') throw result.reason;
-    }
-    return frames;
+      return kept;
+    });
   }
 
   #shouldTry({ length }: Uint8Array): boolean {

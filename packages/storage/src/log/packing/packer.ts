@@ -12,8 +12,6 @@ import { encodePackedRecord } from './packed-record.ts';
 import { LARGE_BLOCK_BYTES, splitAt } from './parts.ts';
 import { encodeSlice } from './slice.ts';
 import type { Slice } from './slice.ts';
-import { createZstdPool } from './zstd-pool.ts';
-import type { PooledZstd } from './zstd-pool.ts';
 import { LEVEL } from './zstd.ts';
 
 /** Below this ratio, large blocks are too small a part of a record to be worth decoding its head. */
@@ -27,9 +25,6 @@ const MOVED_PAYLOAD_BYTES_MIN = 2048;
 
 /** Compressing a larger payload would delay heartbeats. */
 const COMPRESSED_PAYLOAD_BYTES_MAX = 8_388_608;
-
-/** The pool adds CPU time. Entries grow to this size when requests wait for the log, and then it pays. */
-export const POOLED_PAYLOAD_BYTES_MIN = 524_288;
 
 /** What the log's owner knows about the content of entries. */
 export interface ContentHints {
@@ -56,41 +51,14 @@ export class Packer {
    * Payloads use the fast level, because a cold read decompresses a whole slice for one message.
    */
   readonly #payloads = new Compressor(LEVEL.FAST);
-  readonly #pool: readonly PooledZstd[];
-  #compressing: Promise<unknown> = Promise.resolve();
 
-  /** With `hasPool`, libuv's threads compress large payloads. That pays only with spare cores. */
-  constructor(hints: ContentHints, { hasPool = false } = {}) {
-    this.#pool = hasPool ? createZstdPool(LEVEL.FAST) : [];
+  constructor(hints: ContentHints) {
     this.#hints = hints;
   }
 
   /** Adds the puts for a whole entry. `header` is the entry's header in record version 1. */
   pushEntry(operations: LogWrite[], header: RecordHeader, entry: Entry): void {
     this.#push(operations, header, this.#contentOf(entry));
-  }
-
-  /** Whether there is a pool, and the entry is large enough for it. */
-  isForPool({ payload }: Entry): boolean {
-    return this.#pool.length > 0 && payload.length >= POOLED_PAYLOAD_BYTES_MIN;
-  }
-
-  /** Resolves when the pool has finished all that it was given, and reads no entry any more. */
-  get idle(): Promise<unknown> {
-    return this.#compressing;
-  }
-
-  /**
-   * Has the pool compress an entry's payload, after those of earlier calls. That needs no header, so it can run before the
-   * entry's place in the log is certain. The entry's bytes must not change until the result has settled.
-   */
-  compressPooled(entry: Entry): Promise<PushCompressed> {
-    const result = this.#compressing.then(() => this.#compress(entry));
-    this.#compressing = result.then(
-      () => undefined,
-      () => undefined,
-    );
-    return result;
   }
 
   /**
@@ -119,14 +87,15 @@ export class Packer {
     });
   }
 
-  async #compress(entry: Entry): Promise<PushCompressed> {
+  /** Compresses an entry's payload. That needs no header, so it can run before the entry's place in the log is certain. */
+  compressAhead(entry: Entry): PushCompressed {
     const content = this.#contentOf(entry);
     const values = content.mayCompress
       ? [...content.slices].flatMap(([number, { bytes }]) =>
           splitAt(bytes, cutsIn(content, number, bytes)),
         )
       : [];
-    const frames = await this.#payloads.compressAll(values, this.#pool);
+    const frames = this.#payloads.compressAll(values);
     return (operations, header) => {
       let next = 0;
       this.#push(operations, header, content, {

@@ -102,7 +102,7 @@ export function frameBytesMax(size: number): number {
 }
 
 /** Node's options for a level. */
-export function optionsOf(level: Level): zlib.ZstdOptions {
+function optionsOf(level: Level): zlib.ZstdOptions {
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: level };
   // Fewer and longer matches: a sixth less time for 4% more bytes.
   if (level === LEVEL.FAST) return { params: { ...params, [zlib.constants.ZSTD_c_minMatch]: 7 } };

@@ -10,11 +10,13 @@ import type { Entry } from '@queen-ts/raft';
 import type { FailureLatch } from '../../failure-latch.ts';
 import type { AppendBatch } from '../append-batch.ts';
 import type { TableGuard } from '../leveldb/table-guard.ts';
-import { POOLED_PAYLOAD_BYTES_MIN } from '../packing/packer.ts';
 import type { Job, JobRequest, JobResult } from './jobs.ts';
 
 /** Handing over a smaller append costs about as much as writing it, and adds two thread switches. */
 const APPEND_BYTES_MIN = 2048;
+
+/** Entries grow to this size when requests wait for the log, and then it pays to compress them ahead. */
+const PREPARED_PAYLOAD_BYTES_MIN = 524_288;
 
 /** The most bytes of entries that are compressed ahead of their append: twice what a leader has in flight. */
 const PREPARED_BYTES_MAX = 16 * 1024 * 1024;
@@ -85,12 +87,12 @@ export class LogThread {
     const ring = this.#ring;
     for (const entry of entries) {
       const { term, index, type, head, payload } = entry;
-      if (payload.length < POOLED_PAYLOAD_BYTES_MIN || !ring?.contains(payload)) continue;
+      if (payload.length < PREPARED_PAYLOAD_BYTES_MIN || !ring?.contains(payload)) continue;
       if (this.#prepared.get(index) === entry) continue;
       if (sizeOf([...this.#prepared.values(), entry]) > PREPARED_BYTES_MAX) return;
       this.#prepared.set(index, entry);
       const copy = { term, index, type, head: new Uint8Array(head), payload };
-      // Raft releases an entry that is replaced, while the pool may still be reading it.
+      // Raft releases an entry that is replaced, while the thread may still have to read it.
       ring.retain(payload);
       const release = (): void => ring.release(payload);
       // A failure is reported by the append that needs the result, or with the thread's.

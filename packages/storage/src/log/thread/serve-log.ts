@@ -51,6 +51,8 @@ class LogService {
   readonly #reader: RecordReader;
   /** By index. The log bounds their size. */
   readonly #prepared = new Map<number, Promise<PushCompressed>>();
+  /** The newest compression ahead. */
+  #compressing: Promise<unknown> = Promise.resolve();
   /** The newest read. Reads run one after another, so that the oldest ends first. */
   #reading: Promise<unknown> = Promise.resolve();
 
@@ -58,7 +60,7 @@ class LogService {
     { path, tables }: Extract<Job, { kind: 'open' }>,
     hints: ContentHints,
   ): Promise<LogService> {
-    const packer = new Packer(hints, { hasPool: true });
+    const packer = new Packer(hints);
     return new LogService(await shareLogDatabase(path), packer, new UncheckedTables(tables));
   }
 
@@ -85,15 +87,18 @@ class LogService {
       case 'tablesVerified':
         return this.#tables.all.forEach((table) => this.#tables.remove(table));
       case 'close':
-        return Promise.all([this.#reading, this.packer.idle]).then(() => this.db.close());
+        return Promise.all([this.#reading, this.#compressing]).then(() => this.db.close());
       default:
         return unreachable(job);
     }
   }
 
   async #prepare({ entry }: Extract<Job, { kind: 'prepare' }>): Promise<void> {
-    if (!this.packer.isForPool(entry)) return;
-    const compression = this.packer.compressPooled(entry);
+    // One entry in each turn, so that the end of a write is reported without waiting for all of them.
+    const compression = this.#compressing
+      .then(() => nextTurn())
+      .then(() => this.packer.compressAhead(entry));
+    this.#compressing = compression.catch(() => undefined);
     this.#prepared.set(entry.index, compression);
     await compression;
   }
