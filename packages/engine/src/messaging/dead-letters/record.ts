@@ -43,6 +43,8 @@ export interface DeadLetterRecord extends ErrorText {
   readonly deliveries: DeadLetterDeliveries | undefined;
 }
 
+type Failure = Pick<DeadLetterRecord, keyof ErrorText | 'deliveries'>;
+
 /** How a message in pop mode was delivered before it was filed. */
 export interface DeadLetterDeliveries {
   /** `END_REASON`. */
@@ -57,46 +59,57 @@ export interface DeadLetterDeliveries {
 
 /** Reads the record of a row. */
 export function readDeadLetter(state: State, row: number): DeadLetterRecord {
+  return Object.assign(readDeadMessage(state, row), readFailure(state, row));
+}
+
+/** Reads the message of a row, and does not decode why it failed. */
+export function readDeadMessage(state: State, row: number): Omit<DeadLetterRecord, keyof Failure> {
   const block = openRecord(state, row);
   const { bytes, spans } = block.frames(0, 1);
   const messageId = block.messageId(0);
   const payloadStart = spans[BLOCK_FRAME.PAYLOAD_START]!;
+  const { payload, headers } = splitContent(
+    bytes.subarray(payloadStart, payloadStart + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
+  );
+  const transactionId = transactionIdOf(bytes, spans, messageId);
+  const isEncrypted = (block.flags & BLOCK_FLAG.ENCRYPTED) !== 0;
+  const isMinted = spans[BLOCK_FRAME.TXN_LENGTH] === MINTED_TXN;
+  const tail = readTail(state, row);
   return {
     messageId,
-    transactionId: transactionIdOf(bytes, spans, messageId),
-    ...splitContent(
-      bytes.subarray(payloadStart, payloadStart + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
-    ),
-    isEncrypted: (block.flags & BLOCK_FLAG.ENCRYPTED) !== 0,
-    isMinted: spans[BLOCK_FRAME.TXN_LENGTH] === MINTED_TXN,
-    ...readTail(state, row),
+    transactionId,
+    payload,
+    headers,
+    isEncrypted,
+    isMinted,
+    priority: tail[0] === PRIORITY_MARK ? tail[1]! : 0,
   };
 }
 
 /** Reads the error text of a row, and not its payload. */
 export function readDeadLetterError(state: State, row: number): string {
-  return readTail(state, row).error;
+  return readFailure(state, row).error;
 }
 
-/** Reads the priority, the error text and the pop mode details. */
-function readTail(
-  state: State,
-  row: number,
-): Pick<DeadLetterRecord, keyof ErrorText | 'priority' | 'deliveries'> {
-  const { deadLetters, payload } = state;
+/** The bytes of the priority, the error text and the pop mode details. */
+function readTail({ deadLetters, payload }: State, row: number): Uint8Array {
   const recordStart = deadLetters.recordStart.get(row);
-  const tail = payload.payload({
+  return payload.payload({
     index: deadLetters.entryIndex.get(row),
     from: recordStart + deadLetters.blockSize.get(row),
     toExclusive: recordStart + deadLetters.recordSize.get(row),
   });
+}
+
+function readFailure(state: State, row: number): Failure {
+  const tail = readTail(state, row);
   const mark = tail.indexOf(DETAILS_MARK);
-  const { tenant } = state.queueOf(deadLetters.partitionRow.get(row))!;
-  const [priority, start] = tail[0] === PRIORITY_MARK ? [tail[1]!, PRIORITY_BYTES] : [0, 0];
+  const { tenant } = state.queueOf(state.deadLetters.partitionRow.get(row))!;
+  const start = tail[0] === PRIORITY_MARK ? PRIORITY_BYTES : 0;
   const error = splitStack(
     openError(state, tenant, text(tail, start, mark < 0 ? tail.length : mark)),
   );
-  if (mark < 0) return { ...error, priority, deliveries: undefined };
+  if (mark < 0) return { ...error, deliveries: undefined };
   const reader = new ByteReader(tail, mark + 1);
   const deliveries = {
     reason: reader.varint(),
@@ -105,7 +118,7 @@ function readTail(
     lastUs: reader.varint(),
     worker: reader.varint(),
   };
-  return { ...error, priority, deliveries };
+  return { ...error, deliveries };
 }
 
 /** A transaction id to look for among dead letters. */

@@ -29,7 +29,7 @@ import { pushOfEnvelopes } from '../envelope/push.ts';
 import { planPush } from '../push/push.ts';
 import { encryptionRequired } from '../push/sealing.ts';
 import { deadLetterRow } from './id.ts';
-import { readDeadLetter } from './record.ts';
+import { readDeadMessage } from './record.ts';
 import { RUN_BYTES, Reservations } from './reservations.ts';
 
 const HAS_STEPS: Refused = {
@@ -49,7 +49,7 @@ export function planReplayDeadLetter(
   const partitionRow = row === 0 ? 0 : state.deadLetters.partitionRow.get(row);
   const source = context.scope.queueOf(partitionRow);
   if (source === undefined || context.jobs.cannotRunAgain(command.job ?? '')) return gone(command);
-  const record = readDeadLetter(state, row);
+  const record = readDeadMessage(state, row);
   const queue = command.queue ?? source.name;
   const home = state.partitions.names.nameText(partitionRow);
   const partition = command.partition ?? home;
@@ -58,7 +58,8 @@ export function planReplayDeadLetter(
   const groupNumber = state.deadLetters.group.get(row);
   const isReserved = command.onlyFailedGroup ?? queue === source.name;
   const headers = withOriginalId(record.headers, record.transactionId);
-  const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
+  const transactionId = originalIdOf(record.headers) ?? record.transactionId;
+  const letter = { number, row: partitionRow, offset, transactionId };
   const jobPriority = context.jobs.priorityOf(letter, source, home);
   const takesSteps = queue !== source.name && context.jobs.hasSteps(letter, source, home);
   const refusal =
@@ -80,9 +81,8 @@ export function planReplayDeadLetter(
   const copy = pushOfCopy(context, command, queue, envelope);
   const isReturn = queue === source.name && partition === home;
   // Kafka consumers are other groups, so they do not get a reserved copy.
-  const sent = isReserved
-    ? { ...copy, isReturn, lanes: Uint32Array.of(NO_LANE), queues: [source.key] }
-    : { ...copy, isReturn };
+  const reservation = isReserved ? { lanes: Uint32Array.of(NO_LANE), queues: [source.key] } : {};
+  const sent = Object.assign(copy, { isReturn }, reservation);
   // The grant for a queue covers the hidden queues of its filtered groups.
   const push =
     isReserved && source.isHidden
@@ -124,7 +124,7 @@ function pushOfCopy(
     [{ queue, txn: `dlq:${formatUuid(id)}`, envelope }],
     messageId,
   );
-  return { ...push, sealings: Uint8Array.of(sealing) };
+  return Object.assign(push, { sealings: Uint8Array.of(sealing) });
 }
 
 /** The receiving node has checked only the names in the request, and not those that the copy keeps. */
