@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { inParallel, times } from '../runner/timing.ts';
 import { bulk } from './scene.ts';
 import type { Feature, Features, Scene } from './scene.ts';
-import { deadLetters, fill } from './sdk.ts';
+import { fill } from './sdk.ts';
 
 /** Runs a command, which must succeed. Returns the file that has its output. */
 async function run({ stage, urls }: Scene, args: readonly string[]): Promise<string> {
@@ -68,7 +68,20 @@ function each(store: (scene: Scene, i: number) => Promise<unknown>): Prepare {
   };
 }
 
-const failed: Prepare = (scene, count) => fill(scene, count).then(() => deadLetters(scene, count));
+/** Fails whole batches, which is quick however long the partitions are. */
+const failed: Prepare = async (scene, count) => {
+  const { queen } = scene;
+  await fill(scene, count);
+  const queue = queen
+    .queue('in')
+    .group('workers')
+    .subscriptionMode('all')
+    .batch(500)
+    .partitions(500);
+  while ((await queen.deadLetters.count()).count < count)
+    await queen.ack(await queue.pop(), 'dlq', { error: 'refused' });
+};
+
 const keys = each(({ queen, payload }, i) =>
   queen.kv.put('rows', `e${i}`, payload, { forever: true }),
 );
