@@ -28,8 +28,7 @@ export async function fill(scene: Scene, count: number): Promise<void> {
   });
 }
 
-/** Handles `count` messages of that queue. */
-export async function work(scene: Scene, count: number, handle = (): void => {}): Promise<void> {
+async function work(scene: Scene, count: number, handle = (): void => {}): Promise<void> {
   const stop = new AbortController();
   let handled = 0;
   const handleAndCount = (): void => {
