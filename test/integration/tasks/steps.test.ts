@@ -241,12 +241,32 @@ test.for([
 test.for(['ordered', 'pop'])('the lag of a job counts from its wake-up (%s)', async (mode) => {
   const s = await flows(mode);
   await s.write(await s.begin(), 0, [{ kind: 'sleep', name: 's', delayMs: 600_000 }], SUSPEND);
-  const lag = async () => (await s.get('/analytics/consumers')).groups[0].lagWithoutParentsSeconds;
+  const group = '/consumer-groups/g/queues/q';
+  /** The lag, which every route must agree on. */
+  const lag = async () => {
+    const paths = ['/analytics/consumers', '/consumer-groups?totals=true', '/consumer-groups/g'];
+    paths.push('/resources/queues?totals=true', '/resources/partitions', `${group}/partitions`);
+    paths.push('/consumer-groups/lagging?minLagSeconds=1', `${group}/partitions?sort=lag`);
+    const found = [];
+    for (const path of paths) {
+      const { status, text } = await s.get(path);
+      expect(status, path).toBe(200);
+      found.push(
+        ...text
+          .matchAll(/"\w*(?:lag\w*Seconds|TimeLag)":([\d.]+)/gi)
+          .map((it) => Math.round(it[1])),
+      );
+    }
+    expect([found.length > 7, new Set(found).size], found.join()).toEqual([true, 1]);
+    return found[0];
+  };
   await s.clock.advance(590_000);
   expect([await lag(), (await s.get('/consumer-groups'))[0].state]).toEqual([0, 'Stable']);
   await s.clock.advance(30_000);
   expect(await lag()).toBeCloseTo(20, 0);
-  await s.next();
+  const message = await s.next();
   await s.clock.advance(10_000);
   expect(await lag()).toBeCloseTo(10, 0);
+  await s.ack(message, { status: 'failed', error: 'boom' });
+  expect(await lag()).toBeCloseTo(30, 0);
 });

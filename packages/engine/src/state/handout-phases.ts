@@ -1,6 +1,7 @@
 // The hand-outs of each cursor by phase, so that no pop or read walks past those that it does not
 // want. Every replica derives this from the hand-outs and their timers; no checkpoint holds it.
 
+import { HELD_US } from '@queen-ts/protocol';
 import { F64Column, U32Column, U8Column } from '../tables/chunked-columns.ts';
 import type { U48Column } from '../tables/chunked-columns.ts';
 import { RowTrees } from '../tables/row-trees.ts';
@@ -33,7 +34,7 @@ export class HandoutPhases {
   readonly #key = new F64Column();
   /** Two sets for each cursor: its waiting rows, and its ready rows. */
   readonly #due: RowTrees;
-  /** One set for each cursor: its waiting, ready and spent rows by offset. */
+  /** Two sets for each cursor, by offset: its stopped rows, and its other waiting, ready and spent ones. */
   readonly #unleased: RowTrees;
   readonly #offset: U48Column;
 
@@ -69,11 +70,17 @@ export class HandoutPhases {
   /** Moves a hand-out to a phase. `untilUs` is the end of the wait, for `WAITING`. */
   set(cursorRow: number, row: number, phase: Phase, untilUs = 0): void {
     const before = this.of(row);
+    const from = unleasedSetOf(
+      cursorRow,
+      before,
+      before === PHASE.WAITING ? this.#key.get(row) : 0,
+    );
+    const to = unleasedSetOf(cursorRow, phase, untilUs);
     this.#phase.set(row, phase);
     if (before === PHASE.LEASED) this.#unlink(cursorRow, row);
     else if (isDue(before)) this.#due.remove(setOf(cursorRow, before), row);
-    if (before > PHASE.LEASED && phase <= PHASE.LEASED) this.#unleased.remove(cursorRow, row);
-    if (before <= PHASE.LEASED && phase > PHASE.LEASED) this.#unleased.insert(cursorRow, row);
+    if (from !== to && from >= 0) this.#unleased.remove(from, row);
+    if (from !== to && to >= 0) this.#unleased.insert(to, row);
     if (phase === PHASE.LEASED) this.#link(cursorRow, row);
     else if (isDue(phase)) {
       this.#key.ensure(row + 1);
@@ -107,7 +114,16 @@ export class HandoutPhases {
 
   /** A cursor's first hand-out after an offset that is not leased, or 0. */
   unleasedAfter(cursorRow: number, offset: number): number {
-    return this.#unleased.firstAbove(cursorRow, offset);
+    const other = this.movingAfter(cursorRow, offset);
+    const stopped = this.#unleased.firstAbove(cursorRow * 2 + 1, offset);
+    const isStoppedFirst =
+      stopped !== 0 && (other === 0 || this.#offset.get(stopped) < this.#offset.get(other));
+    return isStoppedFirst ? stopped : other;
+  }
+
+  /** The same without those that are stopped at a held offset. */
+  movingAfter(cursorRow: number, offset: number): number {
+    return this.#unleased.firstAbove(cursorRow * 2, offset);
   }
 
   /**
@@ -143,6 +159,11 @@ export class HandoutPhases {
 
 function isDue(phase: Phase): boolean {
   return phase === PHASE.WAITING || phase === PHASE.READY;
+}
+
+/** -1 for none. */
+function unleasedSetOf(cursorRow: number, phase: Phase, untilUs: number): number {
+  return phase <= PHASE.LEASED ? -1 : cursorRow * 2 + Number(untilUs === HELD_US);
 }
 
 function setOf(cursorRow: number, phase: Phase): number {

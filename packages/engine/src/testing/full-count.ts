@@ -42,13 +42,14 @@ export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFA
     checkFailedMessages(view, queue);
     for (const groupTotals of totals.groups) {
       const group = listedGroup(queue, groupTotals.group);
-      const all = rowsOf(view, group.queue).map((row) =>
-        aged(view, row, count.ofGroup(group, row)),
-      );
+      const all = agedOfGroup(view, count, group);
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
       for (const it of all) checkSkipped(view, count, group, it);
       checkStuck(view, group, all);
-      checkParents(view, group, groupTotals, oldestBesideParents(view, count, group, all));
+      const besideUs = hasDurable(view, group.queue)
+        ? groupTotals.oldestUs || Infinity
+        : oldestBesideParents(view, count, group, all);
+      checkParents(view, group, groupTotals, besideUs);
       checkCursors(view, group, all);
       checkDepth(view, queue, group.name);
     }
@@ -77,14 +78,21 @@ function checkQueue(view: EngineView, raw: RawCount, totals: QueueTotals, queue:
     queue.options.preset === 'live'
       ? !queue.withHidden.some((it) => it.groups.some(isReading))
       : isKafkaOnly(view.state, queue);
-  const backlogs = (expectsNoWorker ? [] : queue.withHidden.filter(isRead)).map((it) =>
+  const queues = expectsNoWorker ? [] : queue.withHidden.filter(isRead);
+  const backlogs = queues.map((it) =>
     rowsOf(view, it).map((row) => aged(view, row, raw.ofQueue(it, row))),
   );
   const pendingOf = (backlog: readonly Aged[]): number => sum(backlog, (it) => it.pending);
   const counted = backlogs.reduce((a, b) => (pendingOf(b) >= pendingOf(a) ? b : a), []);
   const full = sumOf(counted);
   const all = sumOf(backlogs.flat());
-  full['oldestUs'] = all['oldestUs']!;
+  const lagging = queues.flatMap((it, i) => {
+    const readers = hasDurable(view, it) ? it.groups.filter(isReading) : [];
+    const named = readers.filter(({ name }) => name !== QUEUE_MODE_GROUP);
+    if (readers.length === 0) return backlogs[i]!;
+    return (named.length > 0 ? named : readers).flatMap((group) => agedOfGroup(view, raw, group));
+  });
+  full['oldestUs'] = sumOf(lagging)['oldestUs']!;
   full['inFlight'] = Math.min(full['pending']!, all['inFlight']!);
   const named = groups.filter(({ name }) => name !== QUEUE_MODE_GROUP);
   const isFromStart = named.every((it) => it.isRegistered && it.mode === SUBSCRIPTION_START.ALL);
@@ -106,6 +114,23 @@ function rowsOf(view: EngineView, queue: QueueState): number[] {
   const rows: number[] = [];
   completed(eachPartition(view, queue, (row) => rows.push(row)));
   return rows;
+}
+
+/** In a queue with durable jobs, no wait counts as lag. */
+function agedOfGroup(view: EngineView, raw: RawCount, group: GroupState): Aged[] {
+  const all = rowsOf(view, group.queue).map((row) => aged(view, row, raw.ofGroup(group, row)));
+  if (!hasDurable(view, group.queue)) return all;
+  return all.map((it) => ({ ...it, oldestUs: oldestBesideParents(view, raw, group, [it]) }));
+}
+
+function hasDurable({ state }: EngineView, queue: QueueState): boolean {
+  return (
+    queue.jobCount > 0 &&
+    state
+      .feature(Jobs)
+      .rows.jobs()
+      .some((it) => isDurableOf({ queue }, it))
+  );
 }
 
 function aged({ state }: EngineView, row: number, counted: Counted): Aged {
@@ -187,9 +212,9 @@ function oldestBesideParents(
       const job = view.state
         .feature(Jobs)
         .at({ queue: group.queue.number, partition: number, offset });
-      return job && isDurableOf(group, job) && job.group === group.name && !job.error
-        ? Math.max(oldestUs, job.updatedUs)
-        : undefined;
+      if (!job || !isDurableOf(group, job) || job.group !== group.name) return undefined;
+      const us = job.error ? job.history!.wakeMs * 1000 : job.updatedUs;
+      return us === 0 ? undefined : Math.max(oldestUs, us);
     };
     if (!group.isPopMode) return goneOnUs(from) ?? oldestUs;
     const others = [...handed].filter(([, it]) => handouts.visibleUs.get(it) !== HELD_US);
@@ -204,7 +229,7 @@ function oldestBesideParents(
   return counted.reduce((us, it) => Math.min(us, timeOf(it)), Infinity);
 }
 
-function isDurableOf({ queue }: GroupState, job: Job): boolean {
+function isDurableOf({ queue }: Pick<GroupState, 'queue'>, job: Job): boolean {
   const isThere = job.places.some((it) => it.queue === queue.number);
   return isThere && isDurable(job) && isOpenState(job.state);
 }
@@ -237,7 +262,7 @@ function isLastResuming({ state }: EngineView, group: GroupState, partition: num
 
 function checkStuck(view: EngineView, group: GroupState, counted: readonly Aged[]): void {
   const expected = counted
-    .filter(({ pending }) => pending > 0)
+    .filter(({ oldestUs }) => oldestUs < Infinity)
     .sort((a, b) => a.oldestUs - b.oldestUs || a.number - b.number)
     .slice(0, STUCK_LIMIT);
   expectFields(

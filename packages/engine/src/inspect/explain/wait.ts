@@ -17,6 +17,7 @@ import { pauseAt } from '../../state/partition-pauses.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
 import type { EngineView } from '../../state/view.ts';
+import { lagStartUs } from '../totals/parents.ts';
 import { lagOf } from '../totals/queries.ts';
 import type { Lag } from '../totals/queries.ts';
 
@@ -102,7 +103,10 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const from = isSeeded ? seedOfGroup(state, group, row) : unsettled.from;
   const tail = partitions.tail.get(row);
   const pending = isSeeded ? countWithoutCursor(state, row, from, { group }) : unsettled.pending;
-  const lag = lagOf(view, pending === 0 ? Infinity : state.blocks.createdUs(row, from));
+  const lag = lagOf(
+    view,
+    pending === 0 ? Infinity : lagStartUs(view, group, row, state.blocks.createdUs(row, from)),
+  );
   const handouts = group?.isPopMode === true ? countHandouts(view, cursorRow, group) : undefined;
   const cap = group && handouts && holdingCap(view, group, row);
   const fresh = handouts ? Math.max(from, state.handouts.fresh(cursorRow, from)) : from;

@@ -10,9 +10,9 @@ import { groupExists } from '../../messaging/groups/create.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { compareTexts, TopList } from '../../state/top-list.ts';
 import { countWithoutCursor } from '../../state/totals/partition-tally.ts';
-import { eachPartition, lagSeconds, consumedQueues } from '../../state/view.ts';
+import { eachPartition, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { findOldestUs, unreadLag } from '../totals/lag.ts';
+import { cursorLagSeconds, findOldestUs, unreadLag } from '../totals/lag.ts';
 import { readGroupLag, readGroupTotals } from '../totals/queries.ts';
 import type { GroupTotals } from '../totals/queries.ts';
 import { groupFilterOf } from '../routing/route-view.ts';
@@ -204,7 +204,7 @@ export function* readLagging(
       for (const group of queue.groups) {
         const cursor = cursorOf(view, row, group) ?? unreadOf(view, row, group);
         if (cursor === undefined || cursor.lag === 0) continue;
-        const seconds = lagSeconds(view, row, cursor.from);
+        const seconds = cursorLagSeconds(view, group, row, cursor.from);
         const createdUs = view.nowUs - Math.round(seconds * 1_000_000);
         order += 1;
         const last = top.last;
@@ -264,7 +264,7 @@ function viewOf(
     partitionNumber: partitions.number.get(row),
     next,
     lag,
-    lagSeconds: lag === 0 ? 0 : lagSeconds(view, row, from),
+    lagSeconds: lag === 0 ? 0 : cursorLagSeconds(view, group, row, from),
     isLeased,
     leaseId: isLeased && !group.isPopMode ? cursors.leaseId(cursorRow) : undefined,
   };

@@ -1,5 +1,7 @@
 // Counts over many queues: by label, and over all (wire contract §7).
 
+import { unpassedFrom } from '../../state/pools/priorities.ts';
+import type { GroupState } from '../../state/queue-state.ts';
 import { TopList } from '../../state/top-list.ts';
 import { eachPartition, lagSeconds, visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -11,7 +13,8 @@ import {
   isOnlyWatched,
   NOTHING_PENDING,
 } from '../totals/backlog.ts';
-import { knownLagSeconds } from '../totals/lag.ts';
+import { cursorLagSeconds, knownLagSeconds } from '../totals/lag.ts';
+import { durableReaders } from '../totals/parents.ts';
 import { readQueueLag } from '../totals/queries.ts';
 import { CountsSum } from './counts.ts';
 import type { MessageCounts } from './counts.ts';
@@ -186,6 +189,14 @@ function busyOf(view: EngineView, number: number): BusyPartition | undefined {
     partition: partitions.names.nameText(row),
     pending,
     processing,
-    lagSeconds: pending === 0 ? undefined : lagSeconds(view, oldest, from),
+    lagSeconds: pending === 0 ? undefined : slowestLagSeconds(view, oldest, from),
   };
+}
+
+function slowestLagSeconds(view: EngineView, row: number, from: number): number {
+  const readers = durableReaders(view, view.state.queueOf(row)!);
+  if (readers.length === 0) return lagSeconds(view, row, from);
+  const lagOf = (group: GroupState): number =>
+    cursorLagSeconds(view, group, row, unpassedFrom(view.state, group, row));
+  return Math.max(...readers.map(lagOf));
 }

@@ -2,12 +2,14 @@
 
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { TopList } from '../../state/top-list.ts';
+import { BucketTable } from '../../state/totals/bucket-table.ts';
 import { BUCKET_SIZE } from '../../state/totals/bucket-table.ts';
 import type { OldestIndex, TimeOf } from '../../state/totals/oldest-index.ts';
 import { countPending } from '../../state/totals/partition-tally.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { countByCursors, isSubscriber } from '../listings/counts.ts';
 import { flushTotals, resume } from './flush.ts';
+import { hasDurableJobs, lagStartUs, timeBesideParents } from './parents.ts';
 
 /** Cost of looking at the members of one bucket, in units of a read. */
 export const BUCKET_UNITS = BUCKET_SIZE * 4;
@@ -84,11 +86,47 @@ export function* findOldestUs(view: EngineView, source: LagSource): Read<number>
   return oldestUs;
 }
 
+/**
+ * The time of the oldest pending message at a group's cursors, without parents, and in ordered mode without the
+ * messages behind them. Infinity if there is none.
+ */
+export function* findOldestBesideParents(view: EngineView, group: GroupState): Read<number> {
+  const { queue, tally } = group;
+  const { lagging } = tally;
+  const timeOf = timeByOrdinal(view, cursorLag(view, group));
+  let oldestUs = Infinity;
+  const visit = (ordinal: number, isInNewestBlock: boolean): number => {
+    const us = timeOf(ordinal, isInNewestBlock);
+    if (us >= oldestUs) return us;
+    const otherUs = Math.max(
+      us,
+      timeBesideParents(view, group, queue.partitions.row(ordinal)) ?? 0,
+    );
+    if (otherUs === Infinity) (tally.blocked ??= new BucketTable()).add(ordinal, false);
+    oldestUs = Math.min(oldestUs, otherUs);
+    return us;
+  };
+  yield* flushTotals(view);
+  if (queue.isDeleted || lagging.size === 0) return Infinity;
+  view.charge(lagging.end >>> 4);
+  // The oldest bucket comes first, because it rules out most of the others.
+  const lowest = lagging.lowestBucket();
+  for (let i = -1; i < lagging.end; i += 1) {
+    const bucket = i < 0 ? lowest : i;
+    const members = lagging.members(bucket) & ~(tally.blocked?.members(bucket) ?? 0);
+    if (i === lowest || members === 0 || lagging.boundUs(bucket) >= oldestUs) continue;
+    lagging.refine(bucket, visit);
+    if (view.spend(BUCKET_UNITS) && !(yield* resume(view, queue))) return Infinity;
+  }
+  return oldestUs;
+}
+
 /** A queue's lag in seconds without a generator, for loops over all queues; undefined when that takes work. */
 export function knownLagSeconds(view: EngineView, queue: QueueState): number | undefined {
   const { tally } = queue;
   if (view.state.totals.dirtyCount > 0 || groupsWithUnread(queue).length > 0) return undefined;
   if (tally === undefined || tally.lagging.size === 0) return 0;
+  if (hasDurableJobs(view, { queue })) return undefined;
   const { lagging } = tally;
   const lowest = lagging.lowestBucket();
   view.charge(lagging.end >>> 4);
@@ -98,6 +136,17 @@ export function knownLagSeconds(view: EngineView, queue: QueueState): number | u
 /** Age in seconds of a message of that time; 0 for Infinity. */
 export function ageSeconds(view: EngineView, us: number): number {
   return Math.max(0, (view.nowUs - us) / 1_000_000);
+}
+
+/** The lag of a group whose pending messages in a partition begin at `from`. */
+export function cursorLagSeconds(
+  view: EngineView,
+  group: GroupState,
+  row: number,
+  from: number,
+): number {
+  const us = view.state.blocks.createdUs(row, from);
+  return us === 0 ? 0 : ageSeconds(view, lagStartUs(view, group, row, us));
 }
 
 interface Stuck {
@@ -112,8 +161,8 @@ export function* findMostStuck(
   limit: number,
 ): Read<readonly number[]> {
   const top = new TopList<Stuck>(limit, (a, b) => a.oldestUs - b.oldestUs || a.number - b.number);
-  yield* offerStuck(view, cursorLag(view, group), top, limit);
-  yield* offerStuck(view, unreadLag(view, group), top, limit);
+  yield* offerStuck(view, cursorLag(view, group), { group, top, limit });
+  yield* offerStuck(view, unreadLag(view, group), { group, top, limit });
   // A partition that got its cursor meanwhile may have been offered twice.
   return [...new Set((yield* top.drain(view)).map(({ number }) => number))];
 }
@@ -121,8 +170,7 @@ export function* findMostStuck(
 function* offerStuck(
   view: EngineView,
   source: LagSource,
-  top: TopList<Stuck>,
-  limit: number,
+  { group, top, limit }: { group: GroupState; top: TopList<Stuck>; limit: number },
 ): Read<void> {
   const { queue, index } = source;
   if (index === undefined) return;
@@ -130,13 +178,10 @@ function* offerStuck(
   const lowest = yield* lowestBuckets(view, index, limit);
   const timeOf = timeByOrdinal(view, source);
   const offer: TimeOf = (ordinal, isInNewestBlock) => {
-    const oldestUs = timeOf(ordinal, isInNewestBlock);
-    if (oldestUs === Infinity) return oldestUs;
-    top.offer({
-      number: view.state.partitions.number.get(queue.partitions.row(ordinal)),
-      oldestUs,
-    });
-    return oldestUs;
+    const [us, row] = [timeOf(ordinal, isInNewestBlock), queue.partitions.row(ordinal)];
+    const oldestUs = us === Infinity ? us : lagStartUs(view, group, row, us);
+    if (oldestUs < Infinity) top.offer({ number: view.state.partitions.number.get(row), oldestUs });
+    return us;
   };
   yield* flushTotals(view);
   if (queue.isDeleted) return;
@@ -166,7 +211,7 @@ function* lowestBuckets(view: EngineView, index: OldestIndex, limit: number): Re
 }
 
 /** The times of a source, by the ordinal of a partition. */
-export function timeByOrdinal({ state }: EngineView, { queue, timeAt }: LagSource): TimeOf {
+function timeByOrdinal({ state }: EngineView, { queue, timeAt }: LagSource): TimeOf {
   return (ordinal, isInNewestBlock) => {
     const row = queue.partitions.row(ordinal);
     if (row === 0) return Infinity;

@@ -10,14 +10,15 @@ import { flushTotals } from './flush.ts';
 import {
   ageSeconds,
   cursorLag,
+  findOldestBesideParents,
   findOldestUs,
   groupsWithUnread,
   queueLag,
   unreadLag,
 } from './lag.ts';
-import { findOldestBesideParents, mayHaveParents } from './parents.ts';
+import { durableReaders, hasDurableJobs, mayHaveParents } from './parents.ts';
 
-/** The age of a backlog. */
+/** The age of a backlog. A durable job counts from when it last went on, and not while it waits. */
 export interface Lag {
   /** Time of the oldest pending message in microseconds; 0 when nothing is pending. */
   readonly oldestUs: number;
@@ -153,9 +154,9 @@ export function* readGroupLag(view: EngineView, group: GroupState): Read<GroupLa
   const lag = lagOf(view, Math.min(atCursorsUs, unreadUs));
   if (unreadUs <= atCursorsUs || !mayHaveParents(view, group)) return lag;
   const otherUs = Math.min(yield* findOldestBesideParents(view, group), unreadUs);
-  return otherUs > atCursorsUs
-    ? { ...lag, lagWithoutParentsSeconds: ageSeconds(view, otherUs) }
-    : lag;
+  if (otherUs <= atCursorsUs) return lag;
+  const shown = hasDurableJobs(view, group) ? lagOf(view, otherUs) : lag;
+  return { ...shown, lagWithoutParentsSeconds: ageSeconds(view, otherUs) };
 }
 
 /** Reads the age of a queue's oldest pending message. */
@@ -163,6 +164,10 @@ export function* readQueueLag(view: EngineView, queue: QueueState): Read<Lag> {
   if (view.state.totals.dirtyCount > 0) yield* flushTotals(view);
   let oldestUs = Infinity;
   for (const it of countedQueues(queue)) {
+    const readers = durableReaders(view, it);
+    for (const group of readers)
+      oldestUs = Math.min(oldestUs, (yield* readGroupLag(view, group)).oldestUs || Infinity);
+    if (readers.length > 0) continue;
     oldestUs = Math.min(oldestUs, yield* findOldestUs(view, queueLag(view, it)));
     for (const group of groupsWithUnread(it)) {
       oldestUs = Math.min(oldestUs, yield* findOldestUs(view, unreadLag(view, group)));

@@ -7,7 +7,7 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import type { State } from '../../../state/state.ts';
-import { JOB_FLAG, isDurable } from '../records/record.ts';
+import { JOB_FLAG, isDurable, isSuspended } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { refuseMore } from '../records/room.ts';
 import { lacksKeyFor, sealEntry } from '../records/secrets.ts';
@@ -74,7 +74,7 @@ export function appended(
     steps: old.steps + steps,
     written: old.written,
     openChildren: old.openChildren,
-    wakeMs: 0,
+    wakeMs: isSuspended(job) ? clockMs : old.wakeMs,
     bytes: old.bytes + out.length - old.tail.length,
     chunks: old.chunks,
     tail: isKept ? copyOf(out.written()) : out.written(),

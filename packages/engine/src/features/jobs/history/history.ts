@@ -11,7 +11,7 @@ export interface History {
   readonly written: number;
   /** The called children whose ends are yet to be appended. */
   readonly openChildren: number;
-  /** When the job goes on if it is suspended, or 0. */
+  /** When the job goes on if it is suspended, and otherwise when it last did. 0 for never. */
   readonly wakeMs: number;
   /** The size of all entries. */
   readonly bytes: number;

@@ -150,7 +150,7 @@ export function storeWrite(
       ...history,
       written: entries.length > 0 ? old.length + entries.length : old.written,
       openChildren: old.openChildren + openChildren,
-      wakeMs: suspends && wakeMs < Infinity ? wakeMs : 0,
+      wakeMs: suspends ? (wakeMs < Infinity ? wakeMs : 0) : old.wakeMs,
     },
     ...(suspends && { state: 'waiting', acker: markOf(write), error: undefined }),
   });
