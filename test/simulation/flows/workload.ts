@@ -40,6 +40,7 @@ export const FLOW_EVENTS = [
   'flowOverdue',
   'flowChildReopened',
   'flowErased',
+  'flowMoved',
   'flowWithoutRoom',
   'flowNeverFits',
 ] as const;
@@ -127,6 +128,8 @@ export class FlowWorkload implements Workload {
         durableSteps: dice.chance(0.7),
         jobDeadlineSeconds: dice.pick([0, 0, 2]),
         jobKeepSeconds: Number(!this.#keepsRecords),
+        retentionEnabled: true,
+        completedRetentionSeconds: dice.pick([0, 1]),
       }),
       ...(dice.chance(0.5)
         ? [setModeCommand({ queue, group: GROUP, options: { backoffMs: [0], maxDeliveries: 0 } })]
@@ -206,6 +209,7 @@ export class FlowWorkload implements Workload {
     const offset = spans[0]!.baseOffset + spans[0]!.first;
     const { transactionId, data } = this.#host.ledger.partition(partition)!.messages[offset]!;
     const flow = this.#flowOf(data[1] as string);
+    if (transactionId.includes(':moved-')) this.#host.count('flowMoved');
     const receipt = out && [
       partition,
       out.group,

@@ -109,6 +109,8 @@ export interface JobEvents {
   dropProvisionalCursor(group: GroupState): boolean;
   /** Cursors of a subscribed group are deleted. Those that its totals need come back after `delayUs`. */
   lostCursors(group: GroupState, delayUs?: number): void;
+  /** Moves the waiting jobs that keep retention from a partition to its end. Returns false if some are left for the next call. */
+  moveWaiting(row: number): boolean;
   /** The messages from `from` to the new start of the partition at `row` are gone. */
   trimmed(row: number, from: number, cause: TrimCause): void;
   /** The group will not get the queue's messages from before `beforeUs`. Without a group, the queue is deleted. */

@@ -36,6 +36,7 @@ import { marksOf, startJobs } from './deliveries.ts';
 import { retried } from './history/append.ts';
 import { isAwaitedByCaller } from './history/child-ends.ts';
 import { BatchLimits } from './pipelines/batch-limits.ts';
+import { moveWaiting } from './pipelines/move-waiting.ts';
 import { wakeFailingParent } from './pipelines/suspension.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
@@ -58,7 +59,7 @@ import {
 } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { completePlainJob } from './records/plain.ts';
-import { unarchiveSkipped, wasSecretJob } from './redelivered.ts';
+import { isLetterOf, unarchiveSkipped, wasSecretJob } from './redelivered.ts';
 import { delayedOffsetOf, noteRetryDelay } from './cancellation/retry-delays.ts';
 import { fitError, fitProgress } from './records/room.ts';
 import { hasCipher, isSecretJob } from './records/secrets.ts';
@@ -535,6 +536,10 @@ export class JobTracker implements JobEvents {
     createCursorsLater(this.#context, group, 0, delayUs);
   }
 
+  moveWaiting(row: number): boolean {
+    return moveWaiting(this.#context, row);
+  }
+
   trimmed(row: number, from: number, cause: TrimCause): void {
     const state = this.#state;
     sweepJobs(this.#context, state.queueOf(row)!.tenant, {
@@ -603,11 +608,4 @@ export class JobTracker implements JobEvents {
     } else noteStrayCopy(this.#context, owner, place);
     unblockGroupsLater(this.#context, place);
   }
-}
-
-/** Anyone can push the transaction id of a job. Only a record of release 0.4.0 may not know its dead letter. */
-function isLetterOf(job: Job, letter: number, queue: string, partition: string): boolean {
-  if (job.state !== 'failed' && job.state !== 'cancelled') return false;
-  const isOld = job.letter === 0 && job.runner === 0 && job.enteredUs > 0;
-  return isOld ? job.queue === queue && job.partition === partition : job.letter === letter;
 }

@@ -80,3 +80,10 @@ export function wasSecretJob(state: State, { group, row }: GroupAt, offset: numb
     id !== undefined && [group.name, undefined].some((it) => jobTransactionId(id, it) === original)
   );
 }
+
+/** Anyone can push the transaction id of a job. Only a record of release 0.4.0 may not know its dead letter. */
+export function isLetterOf(job: Job, letter: number, queue: string, partition: string): boolean {
+  if (job.state !== 'failed' && job.state !== 'cancelled') return false;
+  const isOld = job.letter === 0 && job.runner === 0 && job.enteredUs > 0;
+  return isOld ? job.queue === queue && job.partition === partition : job.letter === letter;
+}

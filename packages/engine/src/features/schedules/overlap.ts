@@ -73,8 +73,10 @@ function isUnfinished(state: State, partition: number, offset: number): boolean 
   );
 }
 
-/** Whether a message was that of a job which is open again, with another message. */
+/** Whether a message was that of a job which is open, and has another message after a retry or a long wait. */
 function isRetried(state: State, row: number, offset: number): boolean {
   const job = state.feature(Jobs).dormantAt(placeAt(state, row, offset));
-  return job !== undefined && isOpenState(job.state) && hasFlag(job, JOB_FLAG.REPLAYED);
+  return (
+    job !== undefined && isOpenState(job.state) && (job.step > 0 || hasFlag(job, JOB_FLAG.REPLAYED))
+  );
 }

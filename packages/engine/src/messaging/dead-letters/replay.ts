@@ -196,7 +196,7 @@ function gone({ id }: ReplayDeadLetterCommand): ReplayDeadLetterOutcome {
 }
 
 /** Reserves the newest message of a partition for one group, and moves idle groups past it. */
-function reserveNewest(context: PlanContext, row: number, owner: number): void {
+export function reserveNewest(context: PlanContext, row: number, owner: number): void {
   const { state } = context;
   const { cursors, partitions } = state;
   const partition = partitions.number.get(row);

@@ -59,6 +59,8 @@ function trimPartitions(context: PlanContext, budget: number): boolean {
     wants: (queue) => queue.retainedMessages > 0 && hasRule(cutoffsOf(queue, state.nowUs)),
     visit: (queue, row) => {
       if (!context.admitsPartition(row)) return true;
+      if (queue.jobCount > 0 && state.handouts.heldCount > 0 && !context.jobs.moveWaiting(row))
+        return false;
       const isCold = state.blocks.isCold(row, 0);
       const cutoffs = isCold ? roundedCutoffsOf(queue, state.nowUs) : cutoffsOf(queue, state.nowUs);
       if (!isCold || 'isAll' in ruleOf(context, queue, row, cutoffs))
