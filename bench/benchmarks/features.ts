@@ -47,7 +47,7 @@ export const benchmark = defineBenchmark({
     nodes: wholes('1', 'members of the cluster; each of several values is measured'),
     bytes: wholes('240', 'size of a payload; the same'),
     entities: wholes('20000', 'partitions or keys; the same'),
-    unlimited: toggle('lifts the default limit of 5,000 ephemeral messages a second'),
+    unlimited: toggle('lifts the limit on ephemeral messages that 0.6.0 has, for --against'),
     callers: whole(200, 'calls that are open at once'),
     seconds: whole(5, 'length of each measurement'),
   },
