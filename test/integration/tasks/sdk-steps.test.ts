@@ -187,6 +187,27 @@ test('an early event is kept, and one with an id counts once', async () => {
   expect(await job.result()).toEqual([1, 2, null]);
 });
 
+test('a reminder loop gets the approval that comes during a reminder', async () => {
+  const { queen, clock } = await start();
+  const approved = event('approved');
+  const flow = task('flow', {
+    async run(_, { step, id }) {
+      for (let count = 0; ; count += 1) {
+        const by = await Promise.race([step.waitForEvent('ok', approved), step.sleep('day', '1d')]);
+        if (by !== undefined) return [by, count];
+        await step.run('remind', () => count === 1 && queen.job(id).sendEvent(approved, 'ada'));
+      }
+    },
+  });
+  void queen.work(flow);
+  const job = await queen.submit(flow, null);
+  await clock.advance(49 * 3_600_000);
+  expect(await stateOf(job)).toBe('completed');
+  expect(await job.result()).toEqual(['ada', 2]);
+  const waits = (await job.history()).filter(({ kind }) => kind === 'wait');
+  expect(waits.map(({ result }) => result)).toEqual([undefined, undefined, 'ada']);
+});
+
 test('a sleep wins a race against a running step, which does not outlive the job', async () => {
   const { job, clock } = await running(({ step }) =>
     Promise.race([

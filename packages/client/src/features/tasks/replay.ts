@@ -174,7 +174,8 @@ export class Replay implements HistoryListener {
   /** Queues the entries that give up lost waits. They go first, so that events keep their order. */
   giveUpLostWaits(): void {
     // An earlier run may have returned to such a wait.
-    const lost = this.canDeliver ? [] : (this.waits.inTheWay() as Step[]);
+    if (this.waits.count < 2 || this.canDeliver) return;
+    const lost = this.waits.inTheWay() as Step[];
     if (lost.length === 0) return;
     const all = [...lost, ...this.drafted];
     for (const step of lost) {

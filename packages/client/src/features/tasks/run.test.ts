@@ -3,7 +3,7 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ackOf } from '../../consume/failure.ts';
+import { ackOf, NonRetryableError } from '../../consume/failure.ts';
 import { NODE_PLATFORM } from '../../platform/node-platform.ts';
 import { WEB_PLATFORM } from '../../platform/platform.ts';
 import { SUSPENDED } from '../jobs/attempt.ts';
@@ -390,6 +390,27 @@ test.each(Object.keys(LISTENERS))('each event is given once and in order with %s
   ),
 );
 
+test('replays agree on lost waits, whenever the job is cancelled', () =>
+  check(
+    fc.asyncProperty(
+      fc.constantFrom(...Object.values(LISTENERS)),
+      arrivals,
+      disturbances('cancel'),
+      async (listen, times, disturbed) => {
+        const job = jobWith(times);
+        const code = listening(job, (step, ...rest) =>
+          listen(step, ...rest).catch(async ({ errors, code = errors[0].code }) => {
+            const last = await step.waitForEvent('last', signal, { timeout: 50 });
+            throw new NonRetryableError(`${code} ${last}`);
+          }),
+        );
+        const end = await play(job, code, disturbed);
+        expect(end.result ?? end.error).toBeOneOf([[0, 1, 2], expect.stringMatching(/job_canc/)]);
+        expect(await play(job, code)).toEqual(end);
+      },
+    ),
+  ));
+
 test('a deploy that adds or removes the race loses no event', () =>
   check(
     fc.asyncProperty(arrivals, disturbances(), fc.nat(1), async (times, disturbed, first) => {
@@ -397,7 +418,9 @@ test('a deploy that adds or removes the race loses no event', () =>
       const forms = [LISTENERS['a race in a loop'], LISTENERS['a wait that is awaited later']];
       const listen = (step, remind, wait, life) =>
         forms[life < 2 ? first : 1 - first](step, remind, wait);
-      expect(await play(job, listening(job, listen), disturbed)).toEqual({ result: [0, 1, 2] });
+      // While both versions run, the old one may take a later event past a wait that has lost in the new one.
+      const { result } = await play(job, listening(job, listen), disturbed);
+      expect(result.toSorted((a, b) => a - b)).toEqual([0, 1, 2]);
     }),
   ));
 

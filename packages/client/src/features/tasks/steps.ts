@@ -197,7 +197,8 @@ export class StepMethods {
       const json = value === undefined ? undefined : encodeResult(value);
       const result = json === undefined ? undefined : runtime.parse(json);
       const member = json === undefined ? '' : `,"result":${json}`;
-      const text = `{"kind":"run","name":${JSON.stringify(name)},"durationMs":${durationMs}${member}}`;
+      const took = durationMs === 0 ? '' : `,"durationMs":${durationMs}`;
+      const text = `{"kind":"run","name":${JSON.stringify(name)}${took}${member}}`;
       replay.write(step, { kind: 'run', name, result }, text);
     } catch (error) {
       const durationMs = Math.round(runtime.limits.now() - startMs);

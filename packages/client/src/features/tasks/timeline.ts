@@ -15,7 +15,7 @@ export interface HistoryItem {
   /** When a sleep, a timeout or the wait for a retry ends. */
   readonly dueAt?: string;
   readonly attempts: number;
-  /** For an event, its data. A wait that has timed out has none. */
+  /** For an event, its data. A wait that has timed out, or was given up after a race, has none. */
   readonly result?: unknown;
   /** Of a step that waits for a retry, that of its last attempt. */
   readonly error?: StepFailure;

@@ -180,9 +180,14 @@ export class Waits {
   readonly #all = new Set<Wait>();
   readonly #doubtful: Wait[] = [];
 
+  get count(): number {
+    return this.#all.size;
+  }
+
   /** The code asks for a step. If it has just got an event, it acts on that. */
   onAsk(): void {
     this.askTurn = this.turn;
+    if (this.#doubtful.length === 0) return;
     for (const wait of this.#doubtful) if (wait.givenTurn === this.turn) this.remove(wait);
     this.#doubtful.length = 0;
   }
