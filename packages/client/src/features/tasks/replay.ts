@@ -47,7 +47,7 @@ export class Step {
   /** Begins an attempt, which leads to {@link Replay.write}. */
   readonly start: (step: Step) => void;
   readonly isCancellable: boolean;
-  readonly promise: Promise<unknown>;
+  readonly promise: StepPromise;
   resolve!: (result: unknown) => void;
   reject!: (error: unknown) => void;
   /** It stands between the step of a wait and the code. */
@@ -94,18 +94,22 @@ function callsForCompensation({ record, isCancellable }: Step): boolean {
 /** One run of a task's code. */
 export class Replay implements HistoryListener {
   readonly history: History = new History(this);
+  readonly waits: Waits = new Waits();
+  /** Whether other code has put back an event that this run has got. */
+  isStale = false;
   /** The steps that have to be started, and those that have a draft. */
   readonly due = new Set<Step>();
   readonly drafted = new Set<Step>();
   /** The steps whose outcome the code has not got, by name. */
   readonly open = new Map<string, Step>();
-  readonly waits: Waits = new Waits();
   /** Those of them that have ended, in the order of the history. */
   readonly #ended: Step[] = [];
   /** For every name so far: the highest count that it has got. */
   readonly #counts = new Map<string, number>();
   /** The steps whose outcome the code has got since it last asked for one. */
   #latest: Step[] = [];
+  /** A step that had failed before, and whose promise the code has come to since then. */
+  #revisited: Step | undefined;
   /** The cancellation that the code has reacted to. Further steps compensate, and are not rejected. */
   #answered: Cancellation | undefined;
   /** Whether the code is reacting to the failure of a step that was no compensation. */
@@ -119,6 +123,8 @@ export class Replay implements HistoryListener {
   /** Throws if the history has a step of another kind under this name, or if an event could get lost. */
   ask(kind: StepKind, given: string, asked: Asked): Step {
     const { start, wait } = asked;
+    if (this.#revisited !== undefined) this.#latest.push(this.#revisited);
+    this.#revisited = undefined;
     if (this.#latest.length > 0) {
       // A rejection may have gone to the loser of a race, so it counts only if this step directly follows it.
       this.#answered = this.#latest.at(-1)!.record!.cancellation ?? this.#answered;
@@ -201,11 +207,13 @@ export class Replay implements HistoryListener {
     const step = this.#ended.shift()!;
     const record = step.record!;
     this.open.delete(step.name);
+    this.#revisited = undefined;
     if (record.entry.givenUp) step.wait!.offer(undefined);
     else if (record.error === undefined) step.resolve(record.result);
     else {
       // The code may await this step later, or never.
       step.promise.catch(() => {});
+      step.promise.onRead = () => (this.#revisited = step);
       step.reject(new StepError(record.error, step.name));
     }
     if (!record.entry.givenUp) this.#latest.push(step);
@@ -226,7 +234,8 @@ export class Replay implements HistoryListener {
     const { steps, cancellation } = this.history;
     if (steps.size === 0) return cancellation === undefined ? result : undefined;
     const isInterrupted =
-      (this.#latest.at(-1)?.record!.cancellation ?? this.#answered) !== undefined;
+      ((this.#revisited ?? this.#latest.at(-1))?.record!.cancellation ?? this.#answered) !==
+      undefined;
     return isInterrupted ? undefined : (result ?? null);
   }
 
@@ -263,6 +272,7 @@ export class Replay implements HistoryListener {
   onStep(record: StepRecord): void {
     const { name, entry } = record;
     const step = this.open.get(name) ?? (entry.givenUp && (this.waits.stepNamed(name) as Step));
+    if (step === undefined && entry.givenUp && this.#counts.has(name)) this.isStale = true;
     if (step?.kind !== record.kind) return;
     step.record = record;
     if (!step.draft?.givenUp || (record.end !== undefined && record.taken === undefined)) {

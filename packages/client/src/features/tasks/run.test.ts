@@ -221,7 +221,8 @@ function codeOf(root, { seen = [], isSlow = false, world = { isHealed: false } }
     };
 }
 
-const check = (property, numRuns = 150) => fc.assert(property, { numRuns });
+const check = (property, numRuns = 150, examples = []) =>
+  fc.assert(property, { numRuns, examples });
 
 test('a program that is killed and resumed gives the result of an undisturbed run', () =>
   check(
@@ -342,7 +343,7 @@ const LISTENERS = {
   },
   async 'all with a step that fails'(step, remind, wait) {
     const failing = step.run('no', () => Promise.reject(new Error('no')), { retries: 0 });
-    await failing.catch(() => {});
+    await failing.catch((it) => it.code && Promise.reject(it));
     await Promise.all([failing, wait()]).catch(() => {});
     await remind();
     return Promise.all([wait(), wait(), wait()]);
@@ -411,6 +412,9 @@ test('replays agree on lost waits, whenever the job is cancelled', () =>
     ),
   ));
 
+/** With these, the old version gives up a wait whose event a kept run of the new one has got. */
+const KILLS = [undefined, ...Array(4).fill('kill after'), 'kill before', 'kill after'];
+
 test('a deploy that adds or removes the race loses no event', () =>
   check(
     fc.asyncProperty(arrivals, disturbances(), fc.nat(1), async (times, disturbed, first) => {
@@ -422,6 +426,8 @@ test('a deploy that adds or removes the race loses no event', () =>
       const { result } = await play(job, listening(job, listen), disturbed);
       expect(result.toSorted((a, b) => a - b)).toEqual([0, 1, 2]);
     }),
+    150,
+    [[[7, 24, 35], { faults: KILLS, turns: [0, 0, 0, 0, 0, 0, 0, 0, 1] }, 0]],
   ));
 
 test.each([
@@ -542,6 +548,26 @@ test('a cancellation that only the loser of a race has got still reaches the cod
   let seen;
   expect(await play(job, code)).toEqual({ result: undefined });
   expect(seen).toBe('job_cancelled');
+});
+
+test.each([
+  ['wait', (step) => step.waitForEvent('early', signal)],
+  ['sleep', (step) => step.sleep('early', 1000)],
+])('a cancelled %s that the code awaits later lets it compensate', async (_kind, begin) => {
+  const job = new MemoryJob();
+  const code =
+    () =>
+    async (_, { step }) => {
+      const early = begin(step);
+      await step.run('charge', () => job.append({ kind: 'cancel', code: 'job_cancelled' }));
+      try {
+        await early;
+      } finally {
+        await step.run('refund', () => {});
+      }
+    };
+  expect(await play(job, code)).toEqual({ result: undefined });
+  expect(completedRuns(job)).toEqual(['charge', 'refund']);
 });
 
 test('a worker that has kept its run reads each entry once', async () => {

@@ -141,7 +141,7 @@ export class Run implements StepHost, AttemptListener {
       if (isCutOff) this.#onCancel(history.cancellation);
       if (isCutOff && this.definition.run!.length === 1) this.#outcome = { result: undefined };
       else void this.#call(port.job.input);
-    } else if (response.length < length || history.retryCount > retryCount) {
+    } else if (response.length < length || history.retryCount > retryCount || this.replay.isStale) {
       this.#detach().resolve(STALE);
     }
   }

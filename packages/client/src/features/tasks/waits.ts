@@ -11,6 +11,7 @@ interface WaitStep {
   readonly name: string;
   readonly record: StepRecord | undefined;
   readonly isGivenUp: boolean;
+  readonly promise: StepPromise;
 }
 
 type Callback = ((value: never) => unknown) | null | undefined;
@@ -33,6 +34,8 @@ function isResolver(callback: Callback): callback is (value: unknown) => void {
 /** The promise of a step, or one that was derived from it. `await` takes it as a plain promise. */
 export class StepPromise extends Promise<unknown> {
   wait: Wait | undefined;
+  /** Set once a step has failed: the code may come to its error later. */
+  onRead: (() => void) | undefined;
 
   static {
     // `await` reads only this. `Promise.race` reads it, and then calls `then`.
@@ -40,6 +43,7 @@ export class StepPromise extends Promise<unknown> {
       get(this: StepPromise) {
         if (isDeriving) return StepPromise;
         this.wait?.listen();
+        this.onRead?.();
         return Promise;
       },
     });
@@ -48,6 +52,7 @@ export class StepPromise extends Promise<unknown> {
   // oxlint-disable-next-line unicorn/no-thenable
   override then<A, B>(onResult?: Callback, onError?: Callback): Promise<A | B> {
     const isMember = isResolver(onResult) && isResolver(onError);
+    this.onRead?.();
     this.wait?.listen(isMember ? { onResult, onError } : {});
     isDeriving = true;
     try {
@@ -158,6 +163,7 @@ export class Wait {
     if (this.step === undefined) return this.#askAgain();
     if (outcome === undefined || this.step.isGivenUp) return;
     this.#givenTurn = this.#waits.turn;
+    this.step.promise.onRead?.();
     if (this.isOvertaken && this.step.record!.taken !== undefined) this.#waits.doubt(this);
     else this.#waits.remove(this);
     // The reactions to the promise come too late: another member of a race could win before them.
