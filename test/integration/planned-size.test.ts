@@ -34,6 +34,14 @@ test('only an admin writes the planned size, and other rows stay open', async ()
     for (const op of writes) {
       expect((await caller.post('/kv', { operations: [op] })).code, op.op).toBe('forbidden');
       expect((await caller.post('/transaction', { kv: [op] })).code, op.op).toBe('forbidden');
+      for (const [path, field] of Object.entries({ kv: 'operations', transaction: 'kv' })) {
+        const joined = await fetch(`http://localhost/api/v1/${path}`, {
+          method: 'POST',
+          headers: { ...headers, 'content-type': 'application/x-queen-calls' },
+          body: `\u001E\n${JSON.stringify({ [field]: [op] })}`,
+        });
+        expect(await joined.text(), op.op).toContain('"code":"forbidden"');
+      }
     }
     for (const method of ['PUT', 'DELETE']) {
       const body = method === 'PUT' ? '{"value":1,"forever":true}' : undefined;

@@ -47,6 +47,22 @@ test('each call gets its own result, in requests of bounded size', async () => {
   expect(sent('/kv').length).toBeLessThan(30);
 });
 
+test('large reads are sent again alone, so that no joined response is large', async () => {
+  const [ns, keys] = [queueName(), times(10, String)];
+  await Promise.all(keys.map((key) => connect().kv.put(ns, key, 'x'.repeat(60_000), FOREVER)));
+  const sizes: number[] = [];
+  const { queen } = tapped(async (it, forward) => {
+    const response = await forward();
+    if (isJoined(it)) sizes.push((await response.clone().text()).length);
+    return response;
+  });
+  const read = (i) => queen.kv.getMany(ns, i % 2 === 0 ? keys : ['absent']);
+  const results = await Promise.all(times(8, read));
+  expect(results.map(({ rows }) => rows.length)).toEqual([10, 0, 10, 0, 10, 0, 10, 0]);
+  expect(sizes).toHaveLength(1);
+  expect(sizes[0]).toBeLessThan(10_000);
+});
+
 test('a bad transaction fails alone, and changes nothing', async () => {
   const [{ queen, sent }, name] = [tapped(), queueName()];
   await queen.kv.put(name, 'taken', 1, FOREVER);
@@ -153,6 +169,18 @@ describe('over HTTP', () => {
       'idempotency-key': 'k',
     });
     expect(await countOf(ns)).toBe(2);
+  });
+
+  test('calls do not wait for the memory that the others of their request hold', async () => {
+    const ns = queueName();
+    const kv = [
+      { op: 'incr', ns, key: 'n', delta: 1, ...FOREVER },
+      { op: 'getMany', ns, keys: times(100, String) },
+    ];
+    const body = `\u001E\n${JSON.stringify({ kv })}`.repeat(100);
+    const results = (await post('/api/v1/transaction', body)).text.split('\u001E').slice(1);
+    expect(new Set(results.map((it) => it.slice(0, 3)))).toEqual(new Set(['413']));
+    expect(await countOf(ns)).toBeUndefined();
   });
 
   test.each([

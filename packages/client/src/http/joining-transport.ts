@@ -30,6 +30,9 @@ const CALL_LENGTH_MAX = 8 * 1024;
 /** With these, the broker or a proxy refuses a request before any call has run. */
 const REFUSALS_OF_FORM = new Set([400, 403, 406, 413, 415, 422]);
 
+/** With this, the broker refuses a call whose result does not fit into a joined response. */
+const TOO_LARGE = 413;
+
 interface Call {
   readonly request: TransportRequest;
   readonly text: string;
@@ -146,8 +149,9 @@ export class JoiningTransport implements Transport {
     if (isJoined) this.#form.succeeded();
     else if (response.status !== 429) this.#form.failed();
     for (const [i, call] of calls.entries()) {
-      if (isJoined) call.resolve(resultOf(results[i]!, response.warning));
-      else if (!REFUSALS_OF_FORM.has(response.status)) call.resolve(forAll(response));
+      const own = isJoined ? resultOf(results[i]!, response.warning) : forAll(response);
+      const isRefused = isJoined ? own.status === TOO_LARGE : REFUSALS_OF_FORM.has(own.status);
+      if (!isRefused) call.resolve(own);
       else if (!call.isCancelled) this.#sendAlone(call);
     }
   }

@@ -6,7 +6,6 @@ import { RESULT_ROW_BYTES } from '@queen-ts/engine';
 import { SMALL_BYTES_MAX } from '../http/budgets/byte-budget.ts';
 import type { Reservation } from '../http/budgets/byte-budget.ts';
 import type { ResponseRoom } from '../http/budgets/response-room.ts';
-import { LARGE_BODY_BYTES } from '../http/response/responses.ts';
 
 /** A read that outgrows its room takes this many times what it has, so it seldom starts again. */
 const GROWTH = 4;
@@ -41,7 +40,7 @@ export async function readInRoom<T>(
       const [kept, heldBytes] = [view.keptBytes, held?.bytes ?? 0];
       if (slice.done === true) {
         const size = Math.max(kept, RESULT_ROW_BYTES * countRows(slice.value));
-        const bytes = size < LARGE_BODY_BYTES ? 0 : size;
+        const bytes = size < room.countedBytesMin ? 0 : size;
         const wait = bytes > heldBytes ? grow(bytes * MARGIN) : undefined;
         if (wait !== undefined) return { wait };
         held?.narrow(bytes);

@@ -13,6 +13,7 @@ import { WARNING_HEADER, warningHeader } from '../../http/input/warn.ts';
 import { callerOf, principalOf, setPrincipal } from '../../http/request/principal.ts';
 import { errorResponse } from '../../http/response/error-response.ts';
 import { bodyOf, jsonBytes } from '../../http/response/responses.ts';
+import { requireRole, setRoleCheck } from '../../security/auth/operation-role.ts';
 import type { Handler } from '../route.ts';
 
 const JOINED_TYPE = 'application/x-queen-calls';
@@ -89,6 +90,7 @@ function exchangeOf(request: Exchange, call: JoinedCall): Exchange {
   const { raw, path } = request.req;
   const exchange = new Context<EdgeEnv>(raw, { env: { ...request.env, call }, path });
   setPrincipal(exchange, principalOf(request));
+  setRoleCheck(exchange, (role, what) => requireRole(request, role, what));
   return exchange;
 }
 

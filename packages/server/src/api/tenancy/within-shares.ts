@@ -1,16 +1,15 @@
 // Counts the connection and the response of every request against its caller's shares.
 
-import type { ServerResponse } from 'node:http';
 import type { AppContext, Handler, RouteRecord } from '../route.ts';
 import type { Edge, HotEdge } from '../../edge.ts';
 import { ResponseRoom } from '../../http/budgets/response-room.ts';
-import { largeBodyBytesOf } from '../../http/response/responses.ts';
+import { bodyOf, largeBodyBytesOf } from '../../http/response/responses.ts';
 import { socketSides } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { callerOf, principalOf } from '../../http/request/principal.ts';
 
 /** The rooms that {@link reserveResponse} has opened. */
-const rooms = new WeakMap<ServerResponse, ResponseRoom>();
+const rooms = new WeakMap<Exchange, ResponseRoom>();
 
 /**
  * Reserves the size of a response before it is built, once, in a route that has no `edge.room`: one that writes, or
@@ -23,8 +22,9 @@ export function reserveResponse(
 ): Promise<void> | undefined {
   const outgoing = exchange.env?.outgoing;
   if (outgoing === undefined) return undefined;
-  const room = new ResponseRoom(edge.responses, callerOf(principalOf(exchange)), outgoing);
-  rooms.set(outgoing, room);
+  const caller = callerOf(principalOf(exchange));
+  const room = new ResponseRoom(edge.responses, caller, outgoing, exchange.env.call);
+  rooms.set(exchange, room);
   // Nothing tells this room when the handler ends, so it lasts as long as the connection.
   room.built();
   return room.reserve(bytes);
@@ -43,7 +43,7 @@ export function withinShares(record: RouteRecord, edge: HotEdge, handler: Handle
     if (isCounted) return response;
     const admit = (rendered: Response): Response | Promise<Response> => {
       const bytes = largeBodyBytesOf(rendered);
-      const room = bytes === 0 ? undefined : rooms.get(sides.outgoing);
+      const room = bytes === 0 ? undefined : rooms.get(exchange);
       if (room !== undefined)
         return room.settle(bytes, mayHaveChanged)?.then(() => rendered) ?? rendered;
       edge.responses.admit(caller, sides.outgoing, { bytes, mayHaveChanged });
@@ -59,14 +59,16 @@ export function handlerWithRoom(record: RouteRecord, edge: Edge, app: AppContext
   return async (exchange) => {
     const outgoing = exchange.env?.outgoing;
     if (outgoing === undefined) return record.handler(edge, app)(exchange);
-    const room = new ResponseRoom(edge.responses, edge.caller, outgoing);
+    const room = new ResponseRoom(edge.responses, edge.caller, outgoing, exchange.env.call);
     let response: Response;
     try {
       response = await record.handler({ ...edge, room }, app)(exchange);
     } finally {
       room.built();
     }
-    const wait = room.settle(largeBodyBytesOf(response), mayChange(record));
+    // A small result is sent at once, unless it waits for other calls.
+    const waitingBytes = exchange.env.call === undefined ? 0 : (bodyOf(response)?.length ?? 0);
+    const wait = room.settle(largeBodyBytesOf(response) || waitingBytes, mayChange(record));
     return wait === undefined ? response : wait.then(() => response);
   };
 }
