@@ -77,6 +77,16 @@ test('a child in pop mode costs no partition, and its inherited priority passes 
   expect(await pop(broker, 'c')).toMatchObject([{ data: 'urgent' }]);
 });
 
+test('a child in pop mode keeps the key of its parent for a pool', async () => {
+  await using broker = await createTestFollower();
+  const children = broker.client.queue('c').group('g');
+  await children.create();
+  await children.setMode('pop');
+  await broker.client.admin.setPool('p', { key: '{key}/*', groups: [{ queue: 'c', group: 'g' }] });
+  await broker.client.queue('q').submit(0, { partition: 'acme/1' });
+  expect(await step(broker, 'q', [{ queue: 'c', payload: 1 }])).toEqual(['acme/1/children']);
+});
+
 test('parents in pop mode use a partition again once its children have ended', async () => {
   await using broker = await createTestFollower();
   await broker.client.queue('q').create();

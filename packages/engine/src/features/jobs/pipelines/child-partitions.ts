@@ -11,6 +11,7 @@ import {
 } from '@queen-ts/protocol';
 import { maySubmit } from '../../../messaging/refuse-narrowed.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { PoolDefinitions } from '../../../state/pools/definitions.ts';
 import { unpassedFrom } from '../../../state/pools/priorities.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { chargeWork } from '../../../state/work.ts';
@@ -58,7 +59,8 @@ export function placeChildren(
 
 /**
  * The name begins with the parent's, so a prefix that covers one covers both. It is longer than that of any ancestor, so
- * no child is behind one. Undefined for a queue that is read only in pop mode, where no message waits for another.
+ * no child is behind one. Undefined for a queue that is read only in pop mode, where no message waits for another,
+ * unless a pool takes its keys from the partitions.
  */
 function ownPartition(
   { state, scope }: PlanContext,
@@ -68,7 +70,10 @@ function ownPartition(
 ): string | undefined {
   const queue = scope.queueNamed(name);
   const groups = queue?.groups ?? [];
-  if (groups.length > 0 && groups.every((it) => it.isPopMode)) return undefined;
+  const pools = state.feature(PoolDefinitions);
+  const needsNone = (it: GroupState): boolean =>
+    it.isPopMode && pools.poolOf(scope.tenant, name, it.name) === undefined;
+  if (groups.length > 0 && groups.every(needsNone)) return undefined;
   const base = `${parent.partition}/children`;
   if (!isPopMode) return base;
   for (let n = 0; n < PARTITIONS_MAX; n += 1) {
