@@ -48,6 +48,9 @@ const PIPELINED_MAX = 6;
 const HOT = /\/(push|transaction|ack|ack\/batch|pop|pop\/queue\/\{queue\}|configure)$/;
 const HOT_PERCENT = 45;
 
+/** The routes that take joined calls. */
+const JOINED = /\/v1\/(transaction|kv|locks|traces|ephemeral\/(push|ack)|cycle|state\/get)$/;
+
 interface Operation {
   readonly method: string;
   readonly path: string;
@@ -61,6 +64,7 @@ export class CaseMaker {
   readonly #schemas: Schemas;
   readonly #operations: readonly Operation[];
   readonly #hot: readonly Operation[];
+  readonly #joinable: readonly Operation[];
 
   constructor(seed: number, document: OpenApiDocument) {
     this.#seed = seed;
@@ -74,21 +78,22 @@ export class CaseMaker {
       })),
     );
     this.#hot = this.#operations.filter(({ path }) => HOT.test(path));
+    this.#joinable = this.#operations.filter(({ path, body }) => body && JOINED.test(path));
   }
 
   /** The case at a position; the same every time. */
   at(position: number): FuzzCase {
     const random = new Random(this.#seed, position);
     return random.weighted<() => FuzzCase>([
-      [78, () => this.#single(position, random)],
+      [74, () => this.#single(position, random)],
+      [4, () => this.#single(position, random, this.#joined(random))],
       [8, () => this.#pipelined(position, random)],
       [12, () => this.#broken(position, random)],
       [2, () => this.#abandoned(position, random)],
     ])();
   }
 
-  #single(position: number, random: Random): FuzzCase {
-    const draft = this.#draft(random);
+  #single(position: number, random: Random, draft = this.#draft(random)): FuzzCase {
     const wire = wireText(draft, random);
     return {
       position,
@@ -132,6 +137,21 @@ export class CaseMaker {
       target: limitTarget(target),
       headers: headerLines(random),
       body: method === 'TRACE' ? undefined : text && limitBody(text),
+    };
+  }
+
+  #joined(random: Random): Draft {
+    const operation = random.pick(this.#joinable);
+    const call = (): string => {
+      const key = random.chance(10) ? random.bytes(8) : random.pick(['', 'k', 'k'.repeat(300)]);
+      return `\u001E${key}\n${limitBody(this.#body(operation, random)!)}`;
+    };
+    const text = Array.from({ length: random.between(1, 8) }, call).join('');
+    return {
+      method: 'POST',
+      target: operation.path,
+      headers: ['Content-Type: application/x-queen-calls'],
+      body: random.chance(15) ? damaged(text, random) : text,
     };
   }
 

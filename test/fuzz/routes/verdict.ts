@@ -54,6 +54,8 @@ function responseProblems(
   position: number,
   checker: ResponseChecker,
 ): string[] {
+  if (response.headers['content-type'] === 'application/x-queen-calls')
+    return resultsOf(response).flatMap(generalProblems);
   const problems = generalProblems(response);
   const request = requests[position];
   if (expects === 'answers' && request !== undefined) {
@@ -61,6 +63,18 @@ function responseProblems(
     if (problem !== undefined) problems.push(problem);
   }
   return problems;
+}
+
+/** The results of joined calls, each as a response of its own. */
+function resultsOf({ text }: ReceivedResponse): ReceivedResponse[] {
+  return text
+    .split('\u001E')
+    .slice(1)
+    .map((it) => ({
+      status: Number(it.slice(0, 3)),
+      headers: { 'content-type': 'application/json' },
+      text: it.slice(it.indexOf('\n') + 1),
+    }));
 }
 
 /** What must hold for every answer to anything. */
