@@ -2,7 +2,12 @@
 
 import { EPHEMERAL_ACK } from '@queen-ts/protocol';
 import type { EPHEMERAL_OUTCOMES } from '@queen-ts/protocol';
-import type { EphemeralOptions, EphemeralPop, SentEphemeralOptions } from '@queen-ts/protocol';
+import type {
+  EphemeralOptions,
+  EphemeralPop,
+  EphemeralPush,
+  SentEphemeralOptions,
+} from '@queen-ts/protocol';
 import { BatchWriter } from './batch.ts';
 import type { Batch } from './batch.ts';
 import { Contents } from './contents.ts';
@@ -68,7 +73,7 @@ export class EphemeralQueue {
    */
   push(
     partition: string,
-    { body, spans }: { readonly body: Uint8Array; readonly spans: Uint32Array },
+    { body, spans, keepMs = 0 }: Pick<EphemeralPush, 'body' | 'spans' | 'keepMs'>,
     nowMs: number,
   ): PushProblem | undefined {
     const { contents } = this;
@@ -79,13 +84,17 @@ export class EphemeralQueue {
     if (isAnyTooLarge || (from > 0 && policy === 'reject')) return 'never_fits';
     const count = spans.length / 2 - from;
     const isFull = (): boolean =>
-      contents.count + count > maxLength || contents.bytes + bytes > maxBytes;
-    if (policy === 'reject' && isFull()) return 'queue_full';
+      // If this push drops some of its own messages, all older messages must be dropped too.
+      from > 0
+        ? contents.count > 0
+        : contents.count + count > maxLength || contents.bytes + bytes > maxBytes;
+    const mustKeep = (): boolean =>
+      keepMs > 0 && nowMs - this.#node.messages.createdMsOf(contents.first) < keepMs;
+    if (isFull() && (policy === 'reject' || mustKeep())) return 'queue_full';
     if (!contents.hasRoomForPartition(partition)) return 'ephemeral_unavailable';
     const addresses = contents.store(body, from === 0 ? spans : spans.subarray(from * 2));
     if (addresses === undefined) return 'ephemeral_unavailable';
-    // If this push drops some of its own messages, all older messages must be dropped too.
-    while (from > 0 ? contents.count > 0 : isFull()) contents.drop(contents.first, 'bounds');
+    while (isFull()) contents.drop(contents.first, 'bounds');
     if (from > 0) contents.countUnstored(from);
     contents.append(partition, addresses, nowMs);
     return undefined;

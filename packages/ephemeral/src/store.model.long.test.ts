@@ -57,7 +57,12 @@ class Model {
     return progress;
   }
 
-  push(partition: string, payloads: readonly string[], nowMs: number): string | undefined {
+  push(
+    partition: string,
+    payloads: readonly string[],
+    nowMs: number,
+    keepMs: number,
+  ): string | undefined {
     this.expire(nowMs);
     const { maxLength, maxBytes, policy } = this.options;
     const sizeOf = (texts: readonly string[]): number => texts.join('').length;
@@ -66,7 +71,9 @@ class Model {
     const stored = (): string[] => this.messages.map(({ payload }) => payload);
     if (payloads.some((payload) => isOver([payload]))) return 'never_fits';
     if (policy === 'reject' && isOver(payloads)) return 'never_fits';
-    if (policy === 'reject' && isOver([...stored(), ...payloads])) return 'queue_full';
+    const mustKeep =
+      policy === 'reject' || nowMs - (this.messages[0]?.createdMs ?? -Infinity) < keepMs;
+    if (mustKeep && isOver([...stored(), ...payloads])) return 'queue_full';
     for (const payload of payloads) this.messages.push({ payload, partition, createdMs: nowMs });
     while (isOver(stored())) this.messages.shift();
     return undefined;
@@ -124,6 +131,7 @@ const command = fc.oneof(
   fc.record({
     kind: fc.constant('push' as const),
     partition: partitionName,
+    keepMs: fc.constantFrom(0, 0, 1500),
     sizes: fc.array(fc.oneof(fc.integer({ min: 3, max: 40 }), fc.constant(3000)), { maxLength: 6 }),
   }),
   fc.record({
@@ -205,13 +213,13 @@ class Run {
     }
   }
 
-  #push({ partition, sizes }: Command & { readonly kind: 'push' }): void {
+  #push({ partition, sizes, keepMs }: Command & { readonly kind: 'push' }): void {
     const payloads = sizes.map((size) => {
       this.#serial += 1;
       return JSON.stringify(String(this.#serial).padEnd(size, '.'));
     });
-    const expected = this.model.push(partition, payloads, this.#nowMs);
-    const problem = this.store.push(pushOf(QUEUE, partition, payloads), this.#nowMs);
+    const expected = this.model.push(partition, payloads, this.#nowMs, keepMs);
+    const problem = this.store.push({ ...pushOf(QUEUE, partition, payloads), keepMs }, this.#nowMs);
     expect(problem).toBe(payloads.length === 0 ? undefined : expected);
   }
 
@@ -291,6 +299,9 @@ class Run {
     expect(shipment?.agesMs.length ?? 0).toBe(moved.length);
     if (shipment === undefined) return;
     expect(store.adopt(shipment, this.#nowMs)).toBe(0);
+    // A message has a new id after a move, so an ack with an earlier one names nothing.
+    for (const [i, it] of this.deliveries.entries())
+      if (moved.includes(it.message)) this.deliveries[i] = { ...it, message: { ...it.message } };
     for (const group of model.groups.keys()) {
       for (const message of moved) {
         const progress = model.progress(group, message);

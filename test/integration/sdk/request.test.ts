@@ -121,6 +121,29 @@ test('the reply to a caller that has gone expires', async () => {
   expect(await leftovers()).toEqual(NOTHING);
 });
 
+test('a full reply queue drops only replies that have waited for some seconds', async () => {
+  const env = { QUEEN_EPHEMERAL_QUEUE_MAX_LENGTH: 2 };
+  const parts = await scene(0, {}, () => createTestBroker({ env }));
+  const { clock, queue } = parts;
+  const busy = intercepted(parts, async (path, forward) => {
+    if (path.includes('/ephemeral/pop')) await clock.sleep(1000);
+    return forward();
+  }).queue('q');
+  const ask = (n) => busy.request(n, { partition: n }).catch(({ code }) => code);
+  const gone = new AbortController();
+  const abandoned = [0, 1].map((n) => queue().request(n, { partition: n, signal: gone.signal }));
+  await clock.advance(1);
+  gone.abort();
+  await Promise.allSettled(abandoned);
+  void queue()
+    .concurrency(8)
+    .respond(({ data }) => data);
+  await clock.advance(1);
+  const asked = [2, 3, 4, 5, 6].map((n) => ask(n));
+  await clock.advance(30_000);
+  expect(await Promise.all(asked)).toEqual([2, 3, 4, 5, 6]);
+});
+
 test('the caller waits through a crashed worker, a handler timeout and a RetryLaterError', async () => {
   const { clock, queue, ask, leftovers } = await start();
   const asked = ask(1);

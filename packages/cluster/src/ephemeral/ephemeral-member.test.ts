@@ -295,6 +295,23 @@ describe('a batch that nobody waits for any more goes back', () => {
   });
 });
 
+test('an owner is silent while it leaves a push without a response', async () => {
+  const cluster = await Cluster.start();
+  const { members } = cluster;
+  const [at, hanging] = members.followers as [Member, Member];
+  await cluster.pushAll(at);
+  await members.time.pass(600_000);
+  members.network.cut(hanging.local.raftStatus.id, at.local.raftStatus.id);
+  const pushed = cluster.push(at, placeAt(hanging).partition, 'x').catch(() => {});
+  const seen: boolean[] = [];
+  for (const passUs of [100_000, 500_000, memberTtlUs]) {
+    await members.time.pass(passUs);
+    seen.push(at.ephemeral.queues.hasSilentOwner);
+  }
+  await pushed;
+  expect(seen).toEqual([false, true, false]);
+});
+
 test('a pop ends in time though a member hangs, with what the others have', async () => {
   const cluster = await Cluster.start();
   const { members } = cluster;

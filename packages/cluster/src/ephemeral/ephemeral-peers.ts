@@ -28,6 +28,9 @@ export interface EphemeralPeersParts {
 /** How long a queue declaration waits for a lagging owner, in microseconds. */
 export const CATCH_UP_US = 500_000;
 
+/** A member that leaves all pushes and acks without a response for this long may hang. */
+const SILENT_US = 500_000;
+
 /** A signal that never aborts. */
 const NEVER: CancelSignal = {
   aborted: false,
@@ -38,9 +41,17 @@ const NEVER: CancelSignal = {
 /** Sends ephemeral calls to the members, including this one. */
 export class EphemeralPeers {
   readonly #parts: EphemeralPeersParts;
+  /** By member: its open pushes and acks, and since when none has ended. */
+  readonly #awaited = new Map<NodeId, { count: number; sinceUs: number }>();
 
   constructor(parts: EphemeralPeersParts) {
     this.#parts = parts;
+  }
+
+  /** Whether a push or ack may now have to wait for seconds. */
+  get hasSilentOwner(): boolean {
+    const limitUs = this.#parts.clock.monotonicUs() - SILENT_US;
+    return this.#awaited.values().some(({ sinceUs }) => sinceUs < limitUs);
   }
 
   isConnected(member: NodeId): boolean {
@@ -58,6 +69,8 @@ export class EphemeralPeers {
     if (transport === undefined) throw unowned();
     const body: EphemeralRequest = { view: ownership.view, call };
     counters.forwardedTotal += 1;
+    const isAwaited = call.op === 'push' || call.op === 'ack';
+    if (isAwaited) this.#countAwaited(member, 1);
     try {
       const request = { kind: CALL.EPHEMERAL, body, deadlineUs, signal };
       return (await callPeer(transport, member, request)).value as T;
@@ -66,7 +79,17 @@ export class EphemeralPeers {
         ownership.learn(error.details as unknown as OwnerView);
       }
       throw error instanceof PeerRequestError ? forwardFailed(member, error) : error;
+    } finally {
+      if (isAwaited) this.#countAwaited(member, -1);
     }
+  }
+
+  #countAwaited(member: NodeId, change: 1 | -1): void {
+    const nowUs = this.#parts.clock.monotonicUs();
+    const awaited = this.#awaited.get(member) ?? { count: 0, sinceUs: nowUs };
+    if (change < 0) awaited.sinceUs = nowUs;
+    if ((awaited.count += change) === 0) this.#awaited.delete(member);
+    else this.#awaited.set(member, awaited);
   }
 
   /**

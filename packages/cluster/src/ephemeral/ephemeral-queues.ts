@@ -175,6 +175,11 @@ export class EphemeralQueues {
     return !this.#parts.settings().maintenance.ephemeralPaused;
   }
 
+  /** Whether a push or ack may now have to wait for seconds. */
+  get hasSilentOwner(): boolean {
+    return this.peers.hasSilentOwner;
+  }
+
   /** Stores messages at the owner of their partition, all or none. Rejects with BrokerError. */
   async push(push: EphemeralPush, deadlineUs: number, requestId?: RequestId): Promise<void> {
     this.#refuseDisabled();

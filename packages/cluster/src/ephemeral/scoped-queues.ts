@@ -20,6 +20,7 @@ import type {
 export type EphemeralAccess = Pick<
   EphemeralQueues,
   | 'isEnabled'
+  | 'hasSilentOwner'
   | 'push'
   | 'pop'
   | 'release'
@@ -45,6 +46,10 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
 
   get isEnabled(): boolean {
     return this.#all.isEnabled;
+  }
+
+  get hasSilentOwner(): boolean {
+    return this.#all.hasSilentOwner;
   }
 
   async push(push: EphemeralPush, deadlineUs: number, requestId?: RequestId): Promise<void> {

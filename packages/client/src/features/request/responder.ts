@@ -17,13 +17,16 @@ import { BrokerClock } from './broker-clock.ts';
 import { REPLY_TIMEOUT, REPLY_TO, replyQueueOf } from './convention.ts';
 import type { ReplyError } from './convention.ts';
 
-/** Replies that nobody collects expire, and never keep others out. The short lease repeats one whose response was lost. */
+/** Replies that nobody collects expire, and soon give way to others. The short lease repeats one whose response was lost. */
 const REPLY_QUEUE_OPTIONS = {
   ttlSeconds: 60,
   leaseSeconds: 2,
   retryLimit: 30,
   policy: 'dropOldest',
 };
+
+/** For this long a caller may leave its replies in a full queue. The workers wait meanwhile. */
+const KEEP_MS = 5000;
 
 const SEND_RETRY_MS = 250;
 const SEND_MS_MAX = 60_000;
@@ -143,7 +146,7 @@ export class Responder {
         throw error;
       },
     ));
-    const address = { queue, partition: message.headers![REPLY_TO] };
+    const address = { queue, partition: message.headers![REPLY_TO], keepMs: KEEP_MS };
     await post(api`/ephemeral/push`, withMember(address, 'messages', `[{"payload":${reply}}]`));
   }
 

@@ -6,6 +6,7 @@ import type { Refused } from '../../commands/outcomes.ts';
 import { isOddName } from '../../input/odd-names.ts';
 import { QueryError, QueryReader } from '../../input/query.ts';
 import { refuse } from '../../input/refusal.ts';
+import { readInteger } from '../../input/values.ts';
 import type { Findings } from '../../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT } from '../../json/characters.ts';
 import { ABSENT, MemberSpans } from '../../json/member-spans.ts';
@@ -38,6 +39,8 @@ export interface EphemeralPush {
   readonly body: Uint8Array;
   /** Start and end of each payload in it. */
   readonly spans: Uint32Array;
+  /** Under `dropOldest`, the push is refused rather than drop a message that is younger. */
+  readonly keepMs?: number;
 }
 
 /** What a pop asks for. */
@@ -80,8 +83,8 @@ const STATUSES: ReadonlyMap<string, number> = new Map([
   ['retry', EPHEMERAL_ACK.RETRY],
 ]);
 
-const PUSH = { QUEUE: 0, PARTITION: 1, MESSAGES: 2 } as const;
-const PUSH_NAMES = new NameSet(['queue', 'partition', 'messages']);
+const PUSH = { QUEUE: 0, PARTITION: 1, MESSAGES: 2, KEEP_MS: 3 } as const;
+const PUSH_NAMES = new NameSet(['queue', 'partition', 'messages', 'keepMs']);
 const MESSAGE_NAMES = new NameSet(['payload']);
 const ACK = { QUEUE: 0, GROUP: 1, ACKS: 2 } as const;
 const ACK_NAMES = new NameSet(['queue', 'group', 'acks']);
@@ -115,11 +118,15 @@ export function parseEphemeralPush(body: Uint8Array, findings?: Findings): Ephem
   if (typeof queue !== 'string') return queue ?? bad(`"queue" is missing: ${PUSH_FORM}`);
   const partition = read.name(PUSH.PARTITION, 'partition');
   if (typeof partition === 'object') return partition;
+  const keepText = read.name(PUSH.KEEP_MS, 'keepMs');
+  const keepMs = keepText === undefined ? 0 : (readInteger(keepText) ?? -1);
+  if (keepMs < 0) return bad('"keepMs" must be a whole number of milliseconds, from 0 on');
   return {
     queue,
     partition: partition ?? DEFAULT_PARTITION,
     body,
     spans: Uint32Array.from(spans),
+    ...(keepMs > 0 && { keepMs }),
   };
 }
 

@@ -70,6 +70,21 @@ describe('an ephemeral push', () => {
   });
 });
 
+test.each([
+  ['push', pushOf(1), 201],
+  ['ack', { queue: 'q', acks: [{ id: 'x' }] }, 200],
+])('while an owner is silent, a joined %s must come alone', async (name, call, status) => {
+  const { app, edge, send } = engineEdge();
+  Object.defineProperty(edge.ephemeral, 'hasSilentOwner', { value: true });
+  const joined = await app.request(`${BASE}/${name}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-queen-calls' },
+    body: `\u001E\n${JSON.stringify(call)}`,
+  });
+  expect((await joined.text()).slice(1, 4)).toBe('413');
+  expect((await send('POST', `${BASE}/${name}`, call)).status).toBe(status);
+});
+
 describe('an ephemeral pop', () => {
   async function served(): Promise<{ readonly edge: EngineEdge; readonly connect: Connect }> {
     const edge = engineEdge();

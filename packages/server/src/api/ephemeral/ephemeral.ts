@@ -4,6 +4,7 @@
 import { BrokerError, parseEphemeralPop } from '@queen-ts/protocol';
 import type { Refused, RequestId } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
+import type { Exchange } from '../../http/exchange.ts';
 import { parseQuery } from '../../http/request/query.ts';
 import { rawQuery } from '../../http/request/target.ts';
 import type { Call } from '../contract/index.ts';
@@ -46,6 +47,13 @@ export function readOwn<T>(edge: Edge, read: () => T): Promise<T> {
 /** The id under which a write with an `Idempotency-Key` is applied once. */
 export function requestIdOf(edge: Edge, write: Write): RequestId | undefined {
   return requestIds(edge, write)?.('ephemeral');
+}
+
+/** Refuses a joined call while an owner is silent, since the calls for the other owners would wait with it. */
+export function refuseJoinedIfSilent(edge: Edge, exchange: Exchange): void {
+  if (exchange.env?.call === undefined || !edge.ephemeral.hasSilentOwner) return;
+  const message = 'a member responds late; nothing was changed: send the call alone';
+  throw new BrokerError('too_large', message);
 }
 
 /** What a parser has read. Throws its refusal. */

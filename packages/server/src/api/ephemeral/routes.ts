@@ -25,7 +25,14 @@ import {
 import { awaitOwnWrites, submitCommand } from '../control.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
 import type { Handler } from '../route.ts';
-import { accepted, isForAll, popHandler, readOwn, requestIdOf } from './ephemeral.ts';
+import {
+  accepted,
+  isForAll,
+  popHandler,
+  readOwn,
+  refuseJoinedIfSilent,
+  requestIdOf,
+} from './ephemeral.ts';
 import * as schemas from './schemas.ts';
 
 const ALL_NODES = {
@@ -126,6 +133,7 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
     ],
     bodyBudget: 'pushBudget',
     async handle({ edge, exchange, write, body }) {
+      refuseJoinedIfSilent(edge, exchange);
       const parsed = parseEphemeralPush(body, findings);
       reportFindings(exchange, findings, body);
       const request = accepted(parsed);
@@ -198,6 +206,7 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
     errors: [...OWNER_ERRORS, 'body_too_large'],
     bodyBudget: 'ackBudget',
     async handle({ edge, exchange, write, body }) {
+      refuseJoinedIfSilent(edge, exchange);
       const parsed = parseEphemeralAck(body, findings);
       reportFindings(exchange, findings, body);
       const request = accepted(parsed);

@@ -22,6 +22,13 @@ export const EphemeralPushBody = z.object({
   queue: QueueName,
   partition: Name.nullish().describe('Absent, null and "" mean `Default`.'),
   messages: z.array(Message).max(PUSH_ITEMS_MAX),
+  keepMs: z
+    .int()
+    .min(0)
+    .nullish()
+    .describe(
+      'Under `dropOldest`, a full queue refuses the push while its oldest message is younger.',
+    ),
 });
 
 export const EphemeralPushAnswer = z.object({ pushed: Count });
