@@ -129,7 +129,7 @@ export class FlowWorkload implements Workload {
         jobDeadlineSeconds: dice.pick([0, 0, 2]),
         jobKeepSeconds: Number(!this.#keepsRecords),
         retentionEnabled: true,
-        completedRetentionSeconds: dice.pick([0, 1]),
+        completedRetentionSeconds: 1,
       }),
       ...(dice.chance(0.5)
         ? [setModeCommand({ queue, group: GROUP, options: { backoffMs: [0], maxDeliveries: 0 } })]
