@@ -1,8 +1,11 @@
 // Several calls of one route in one request (docs/reference/binary-forms.md). Each call gets an exchange of its own, so
 // it is checked, limited, applied and refused as if it had come alone.
 
+import type { Caller } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import { Context } from 'hono';
+import { setImmediate } from 'node:timers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { HotEdge } from '../../edge.ts';
 import { withBody } from '../../http/body/with-body.ts';
 import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
@@ -10,7 +13,7 @@ import { takeItemRoom } from '../../http/budgets/item-room.ts';
 import { requestHeader } from '../../http/exchange.ts';
 import type { EdgeEnv, Exchange, JoinedCall } from '../../http/exchange.ts';
 import { WARNING_HEADER, warningHeader } from '../../http/input/warn.ts';
-import { callerOf, principalOf, setPrincipal } from '../../http/request/principal.ts';
+import { principalOf, setPrincipal } from '../../http/request/principal.ts';
 import { errorResponse } from '../../http/response/error-response.ts';
 import { bodyOf, jsonBytes } from '../../http/response/responses.ts';
 import { requireRole, setRoleCheck } from '../../security/auth/operation-role.ts';
@@ -25,10 +28,22 @@ const SEPARATOR = '\u001E';
 /** What a call takes while it runs, in items of a push. */
 const ITEMS_PER_CALL = 16;
 
+/** For this long in one turn of the event loop, the joined requests of a caller may begin. */
+const TURN_US = 5000;
+
 /** Lets `handler` also serve joined calls. */
 export function joinable(edge: HotEdge, handler: Handler): Handler {
   const bytesMax = Math.min(SMALL_BYTES_MAX, edge.config.bodyBytesMax);
   const admission = { budget: edge.pushBudget, bytesMax };
+
+  // Node takes a thousand messages of a worker thread in one turn, and each may be a request of 256 calls.
+  const turnStartsUs = new Map<Caller, number>();
+  const mayBegin = (caller: Caller): boolean => {
+    const nowUs = edge.clock.monotonicUs();
+    if (turnStartsUs.size === 0) setImmediate(() => turnStartsUs.clear());
+    if (!turnStartsUs.has(caller)) turnStartsUs.set(caller, nowUs);
+    return nowUs - turnStartsUs.get(caller)! < TURN_US;
+  };
 
   const run = async (call: Exchange, position: number): Promise<Response> => {
     try {
@@ -43,12 +58,14 @@ export function joinable(edge: HotEdge, handler: Handler): Handler {
 
   const runAll = (exchange: Exchange): Promise<Response> =>
     withBody(exchange, admission, async (_, body, reservation) => {
-      const calls = splitCalls(exchange, body).map((call) => exchangeOf(exchange, call));
-      await takeItemRoom(reservation, calls.length * ITEMS_PER_CALL);
+      const sent = splitCalls(exchange, body);
+      await takeItemRoom(reservation, sent.length * ITEMS_PER_CALL);
+      while (!mayBegin(reservation.caller)) await nextTurn();
+      const calls = sent.map((call) => exchangeOf(exchange, call));
       const outgoing = exchange.env?.outgoing?.setMaxListeners(0);
       const results = await joinResults(await Promise.all(calls.map(run)));
       const size = { bytes: results.length, mayHaveChanged: true };
-      edge.responses.admit(callerOf(principalOf(exchange)), outgoing, size);
+      edge.responses.admit(reservation.caller, outgoing, size);
       const warning = calls.map(warningHeader).find(Boolean);
       const headers = {
         'Content-Type': JOINED_TYPE,
