@@ -109,6 +109,22 @@ describe.for(['ordered', 'pop'])('in %s mode', (mode) => {
     expect((await s.history()).entries[5]).toMatchObject({ job: 'k', result: 'ok' });
   });
 
+  test('crashes count only since the last stored step', async () => {
+    const s = await flows(mode, { leaseTime: 1, maxExpiries: 3, backoffMs: [0] });
+    await s.submit('a');
+    const crash = async (entries) => {
+      const delivery = await s.next();
+      await s.write(delivery, (await s.history()).length, entries);
+      await s.clock.advance(2000);
+    };
+    for (const name of 'uvwxyz') await crash([run(name)]);
+    await crash([]);
+    expect((await s.job('a')).state).not.toBe('failed');
+    await crash([]);
+    await s.pop('batch=1', 'q');
+    await s.until('a', 'failed');
+  });
+
   test('a cancellation reaches the code, and spares the children that compensate', async () => {
     const s = await flows(mode);
     await s.write(await s.begin(), 0, [call('k')], SUSPEND);

@@ -125,6 +125,7 @@ export class FlowWorkload implements Workload {
     const commands: Command[] = QUEUES.flatMap((queue) => [
       configureCommand(this.#scene, queue, {
         retryLimit: 1000,
+        maxExpiries: 1000,
         durableSteps: dice.chance(0.7),
         jobDeadlineSeconds: dice.pick([0, 0, 2]),
         jobKeepSeconds: Number(!this.#keepsRecords),

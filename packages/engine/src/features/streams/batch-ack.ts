@@ -9,18 +9,10 @@ import { deadLetterCostMax } from '../../messaging/dead-letters/file.ts';
 import { readCursor, released, withRetries } from '../../messaging/groups/cursor-row.ts';
 import { leasedOffsets } from '../../messaging/pop/gaps.ts';
 import { isConflated } from '../../messaging/pop/leases.ts';
+import { NO_EXPIRIES } from '../../messaging/pop/expiries.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
-
-/** A gate backs off by letting its lease expire. That must not count towards `maxDeliveries`. */
-const NO_EXPIRIES = {
-  soloLease: 0,
-  soloExpiries: 0,
-  soloOffset: 0,
-  batchExpiries: 0,
-  batchToExclusive: 0,
-};
 
 type AckResult = NonNullable<StreamCycleOutcome['committed']>['ack'];
 
@@ -84,7 +76,10 @@ export function prepareBatchAck(
     const settling = { queue, cursorRow, marks, command: item };
     const { isReleased, deadLettered } = settle(context, settling);
     if (isPartial && !isReleased && cursors.retries.get(cursorRow) !== undefined) {
-      context.emit(withRetries(readCursor(context.state, cursorRow), NO_EXPIRIES));
+      // A gate backs off by letting its lease expire. That must not count towards `maxDeliveries`.
+      context.emit(
+        withRetries(readCursor(context.state, cursorRow), { ...NO_EXPIRIES, soloLease: 0 }),
+      );
     }
     return { count, isReleased, isDead: deadLettered > 0 };
   };

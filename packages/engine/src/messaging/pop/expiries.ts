@@ -3,6 +3,7 @@
 // while it is alone is given up. A delivery counts when it ends, and not after a `retry` or a release.
 
 import type { CursorPutEffect } from '@queen-ts/protocol';
+import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { backoffOf } from '../ack/backoff.ts';
@@ -17,8 +18,17 @@ import {
   released,
   withRetries,
 } from '../groups/cursor-row.ts';
+import { readHandout } from '../pop-mode/handout-row.ts';
 
 const US_PER_MS = 1000;
+
+/** The counts of a cursor whose leases have never expired. */
+export const NO_EXPIRIES = {
+  soloExpiries: 0,
+  soloOffset: 0,
+  batchExpiries: 0,
+  batchToExclusive: 0,
+};
 
 /** With `maxExpiries`, messages are delivered one at a time after this many expiries. A single one is often a restart. */
 export const EXPIRIES_BEFORE_SOLO = 2;
@@ -145,6 +155,25 @@ function backoffEndUs(
     nowUs,
   });
   return waitMs === 0 ? 0 : nowUs + waitMs * US_PER_MS;
+}
+
+/** The holder of a leased message has made progress, so earlier crashes no longer count against that message. */
+export function forgetExpiries(
+  context: PlanContext,
+  { group, row }: GroupAt,
+  offset: number,
+): void {
+  const { state } = context;
+  const cursorRow = state.cursors.find(row, group.number);
+  if (group.isPopMode) {
+    const handoutRow = state.handouts.find(cursorRow, offset);
+    const charged = state.handouts.failures.get(handoutRow) + 1;
+    if (handoutRow !== 0 && state.handouts.charged.get(handoutRow) > charged)
+      context.emit({ ...readHandout(state, handoutRow), charged });
+  } else if (state.cursors.retries.get(cursorRow) !== undefined) {
+    const cursor = readCursor(state, cursorRow);
+    if (expiriesAt(cursor, offset) > 0) context.emit(withRetries(cursor, NO_EXPIRIES));
+  }
 }
 
 /** Gives up the messages whose last lease has expired, without waiting for a pop. Returns whether it has seen all. */

@@ -10,12 +10,14 @@ import type {
   Refused,
   SentEntry,
 } from '@queen-ts/protocol';
+import { forgetExpiries } from '../../../messaging/pop/expiries.ts';
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { WORK } from '../../../state/work.ts';
 import { NOT_HELD, jobToChange, markOf } from '../change.ts';
 import { deliveryOf, giveBack } from '../pipelines/step.ts';
 import type { Delivery } from '../pipelines/step.ts';
+import { retainedRow } from '../places.ts';
 import { JOB_FLAG, isDurable, isPipeline } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -154,7 +156,10 @@ export function storeWrite(
     },
     ...(suspends && { state: 'waiting', acker: markOf(write), error: undefined }),
   });
+  const { group, place } = admitted;
   if (suspends) giveBack(context, admitted);
+  else if (job.attempts > 1 && stepsIn(entries) > 0)
+    forgetExpiries(context, { group, row: retainedRow(context.state, place) }, place.offset);
   return { status: suspends ? 'suspended' : 'stored', length: history.length, clockMs };
 }
 
