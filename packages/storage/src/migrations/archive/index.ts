@@ -1,4 +1,4 @@
-// Up to cluster version 3, retained messages stayed in the records before the log's start: the archive (ADR 0009).
+// Up to cluster version 3, retained messages stayed in the records before the log's start: the archive (ADR 0069).
 
 const SEGMENTS_VERSION = 4;
 
