@@ -1,9 +1,12 @@
 // Concurrent calls share requests, and each keeps its own result.
 
 import { createTestFollower } from '@queen-ts/server/testing';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 // @boundaries-ignore the test compares two lists that no package exports
-import { JOINED_PATHS } from '../../../packages/client/src/http/joining-transport.ts';
+import {
+  JOINED_PATHS,
+  JoiningTransport,
+} from '../../../packages/client/src/http/joining-transport.ts';
 // @boundaries-ignore the test compares two lists that no package exports
 import { ROUTES } from '../../../packages/server/src/api/index.ts';
 import { signedToken } from '../../support/signed-token.ts';
@@ -120,13 +123,23 @@ describe('each call is applied once', () => {
   });
 });
 
-test('an ephemeral message whose response is lost is not sent again', async () => {
-  const queue = queueName();
-  const lose = (forward) => forward().then(() => Promise.reject(new Error('reset')));
-  const { queen } = tapped((it, forward) => (isJoined(it) ? lose(forward) : undefined));
-  const sends = await Promise.allSettled(times(4, (i) => queen.ephemeral.send(queue, i)));
-  expect(sends.map((it) => it.reason?.outcomeKnown)).toEqual([undefined, false, false, false]);
-  expect((await queen.ephemeral.pop(queue, { batch: 20 })).messages).toHaveLength(4);
+test('calls whose joined request gets no response fail, and are not sent again', async () => {
+  const send = vi.fn(() => ({ response: Promise.reject(new Error('reset')), cancel() {} }));
+  const form = { isUsable: true, failed() {} };
+  const transport = new JoiningTransport({ send }, { defer: setImmediate }, form);
+  const request = { path: '/api/v1/ephemeral/push', headers: {}, body: '{}' };
+  const sends = await Promise.allSettled(times(4, () => transport.send(request).response));
+  expect(sends.map((it) => it.reason.message)).toEqual(times(4, () => 'reset'));
+  expect(send).toHaveBeenCalledTimes(2);
+});
+
+test('a client whose own fetch parses each body as JSON keeps working', async () => {
+  const name = queueName();
+  const parsing = () => tapped(({ body }) => void (body && JSON.parse(body))).queen;
+  const [sender, counter] = [parsing(), parsing()];
+  await Promise.all([...times(10, (i) => sender.ephemeral.send(name, i)), ...count(counter, name)]);
+  expect((await sender.ephemeral.pop(name, { batch: 20 })).messages).toHaveLength(10);
+  expect(await countOf(name)).toBe(20);
 });
 
 test('each call of a key is held to its grants and its rate limit', async () => {

@@ -36,7 +36,12 @@ export function createConnection(settings: Settings, platform: Platform): Connec
       : fetchTransport(settings.fetch, settings);
   const transport = ISOLATES_REQUESTS
     ? plain
-    : new JoiningTransport(plain, platform, new OptionalForm(settings.timers));
+    : new JoiningTransport(
+        plain,
+        platform,
+        new OptionalForm(settings.timers),
+        settings.fetch !== undefined,
+      );
   return {
     settings,
     // A `fetch` that needs no I/O would never let the event loop turn.

@@ -54,17 +54,23 @@ export class JoiningTransport implements Transport {
   readonly #inner: Transport;
   readonly #platform: Platform;
   readonly #form: OptionalForm;
+  readonly #needsKey: boolean;
   readonly #lines = new Map<string, Line>();
 
-  constructor(inner: Transport, platform: Platform, form: OptionalForm) {
+  /** @param needsKey `inner` may throw at a body that is not JSON, so only calls that can be repeated are joined. */
+  constructor(inner: Transport, platform: Platform, form: OptionalForm, needsKey = false) {
+    this.#needsKey = needsKey;
     this.#inner = inner;
     this.#platform = platform;
     this.#form = form;
   }
 
   send(request: TransportRequest): Exchange {
+    const lacksKey = this.#needsKey && request.headers['idempotency-key'] === undefined;
     const text =
-      JOINED_PATHS.has(request.path) && this.#form.isUsable ? textOf(request) : undefined;
+      !lacksKey && JOINED_PATHS.has(request.path) && this.#form.isUsable
+        ? textOf(request)
+        : undefined;
     if (text === undefined) return this.#inner.send(request);
     const { baseUrl, path, headers } = request;
     const name = `${baseUrl}${path} ${headers['queen-accept-late']} ${headers['authorization']}`;
