@@ -45,10 +45,13 @@ export function moveWaiting(context: PlanContext, row: number): boolean {
   const costEnd = state.openBlocks.costBytes + STEP_WORK * COST_BYTES_PER_WORK;
   for (const group of state.queueOf(row)!.groups) {
     const at = { group, row };
+    let freedEnd = 0;
     for (let found = keeperOf(state, at); found !== undefined; found = keeperOf(state, at)) {
       const isSpent = state.openBlocks.costBytes >= costEnd || state.blocks.waits.isStalled;
       if (isSpent || !context.hasRoom()) return false;
-      if (!move(context, at, ...found)) break;
+      const [job, offset] = found;
+      if (offset >= freedEnd) freedEnd = endOfFreed(state, at, offset);
+      if (freedEnd === 0 || !move(context, at, job, offset)) break;
     }
   }
   return true;
@@ -72,16 +75,38 @@ function keeperOf(state: State, { group, row }: GroupAt): [Job, number] | undefi
   const keptCount = settledCount + offset - baseOffset;
   const isWorthIt = keptCount >= handouts.open(cursorRow) || createdUs + RARELY_US < nowUs;
   if (createdUs >= completedUs || keptCount === 0 || !isWorthIt) return undefined;
-  const hasPassed = (other: GroupState): boolean => {
-    const otherRow = cursors.find(row, other.number);
-    if (otherRow !== 0) return other === group || cursors.next.get(otherRow) > offset;
-    return !other.isRegistered || seedOfGroup(state, other, row) > offset;
-  };
+  // Behind a backlog, the job could not go on in time. So that waits until half of what it keeps is long overdue.
+  const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
+  if (
+    fresh < partitions.tail.get(row) &&
+    blocks.createdUs(row, Math.floor((offset + fresh) / 2)) + RARELY_US >= completedUs
+  )
+    return undefined;
   const job = state.feature(Jobs).at(placeAt(state, row, offset));
   const isWaiting = isSuspended(job) && job!.group === group.name;
   // A job beyond the queue's limit of age stays, so that its message expires.
-  const mayMove = isWaiting && job!.enteredUs >= anyUs && group.queue.groups.every(hasPassed);
-  return mayMove ? [job!, offset] : undefined;
+  return isWaiting && job!.enteredUs >= anyUs ? [job!, offset] : undefined;
+}
+
+/**
+ * The end of the append that has `offset`, or 0 if more than waiting jobs keep it. A move would then free nothing, and
+ * leave a message that a seek can reach.
+ */
+function endOfFreed(state: State, { group, row }: GroupAt, offset: number): number {
+  const { blocks, cursors, handouts } = state;
+  const { baseOffset, count } = storedBlock(blocks.firstAtOrAfter(row, offset), offset);
+  const end = baseOffset + count;
+  const hasPassed = (other: GroupState): boolean => {
+    const cursorRow = cursors.find(row, other.number);
+    if (cursorRow === 0) return !other.isRegistered || seedOfGroup(state, other, row) >= end;
+    const next = cursors.next.get(cursorRow);
+    if (next < baseOffset || handouts.fresh(cursorRow, next) < end) return false;
+    let it = handouts.first(cursorRow);
+    for (; it !== 0 && handouts.offset.get(it) < end; it = handouts.next(it))
+      if (!handouts.isStopped(it)) return false;
+    return true;
+  };
+  return group.queue.groups.every(hasPassed) ? end : 0;
 }
 
 /** Returns false if the copy cannot be stored now. */
