@@ -111,3 +111,49 @@ test('a schedule still skips its runs while its job sleeps', async () => {
   await s.complete(2);
   expect([await s.retained(), await s.retained(1_200_000)]).toEqual([[3], [3]]);
 });
+
+test('a sleeper does not move behind a backlog, unless that lasts', async () => {
+  const s = await start();
+  await s.submit('a', 'b');
+  for (const it of await s.pop()) await s.sleep(it);
+  await s.complete(6);
+  await s.submit('new');
+  await s.retained();
+  await s.post('/jobs/a/events', { name: 'e', data: 1 });
+  await s.clock.advance(1000);
+  const woken = await s.next();
+  expect(woken.jobId).toBe('a');
+  await s.ack(woken, { result: 1 });
+  expect(await s.retained(DAY)).toEqual([8, 9]);
+});
+
+test('a sleeper stays while its append does, so a seek finds no second message of it', async () => {
+  const s = await start();
+  await s.submit('a', 'b');
+  const [a, b] = await s.pop();
+  await s.sleep(a);
+  await s.ack(b, { status: 'retry', delayMs: DAY });
+  await s.complete(3);
+  await s.retained();
+  await s.post('/jobs/a/cancel?force=true');
+  await s.post('/consumer-groups/g/queues/q/seek', { timestamp: '2000-01-01T00:00:00Z' });
+  expect((await s.pop('batch=9')).map((it) => it.offset)).toEqual([1, 2, 3, 4]);
+});
+
+test.for([
+  ['messages', false],
+  ['jobs that another group reads', false],
+  ['jobs', true],
+] as const)('a task on a queue with %s turns retention on: %s', async ([content, isOn]) => {
+  const s = await start();
+  const item = { queue: 't', payload: 1 };
+  if (content === 'messages') await s.post('/push', { items: [item] });
+  else await s.post('/jobs', { jobs: [{ ...item, group: 'tasks' }] });
+  if (content.includes('another')) await s.pop('consumerGroup=audit&autoAck=true', 't');
+  for (const _ of ['first start', 'second start'])
+    await s.send('PUT', '/task-queues/t', { ordered: false });
+  expect((await s.get('/resources/queues/t')).options).toMatchObject({
+    preset: 'jobs',
+    retentionEnabled: isOn,
+  });
+});

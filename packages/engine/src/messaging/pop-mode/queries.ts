@@ -1,6 +1,6 @@
 // Reads of a group's consumption mode and its in-flight messages.
 
-import { resolvePopOptions } from '@queen-ts/protocol';
+import { resolvePopOptions, TASK_GROUP } from '@queen-ts/protocol';
 import type {
   ConfigureOutcome,
   Consumption,
@@ -55,16 +55,25 @@ export function* readGroupMode(
   return { consumption, options: resolvePopOptions(consumption.options, queue.options), inFlight };
 }
 
+interface QueueSettings extends Pick<ConfigureOutcome, 'queueId' | 'options'> {
+  readonly isReader: boolean;
+  /** Whether it has groups or messages that belong to no task. */
+  readonly hasOtherUse: boolean;
+}
+
 /** The id and the options of a queue; undefined when there is none. */
 export function* readQueueSettings(
   view: EngineView,
   name: string,
-): Read<
-  (Pick<ConfigureOutcome, 'queueId' | 'options'> & { readonly isReader: boolean }) | undefined
-> {
+): Read<QueueSettings | undefined> {
   if (view.spend(1)) yield;
   const queue = view.queueNamed(name);
-  return queue && { queueId: queue.id, options: queue.options, isReader: queue.isReader };
+  if (queue === undefined) return undefined;
+  const groups = queue.groups.filter((it) => it.isRegistered || it.cursors > 0);
+  const hasOtherUse =
+    groups.some((it) => it.name !== TASK_GROUP) ||
+    (groups.length === 0 && queue.retainedMessages > 0 && queue.jobCount === 0);
+  return { queueId: queue.id, options: queue.options, isReader: queue.isReader, hasOtherUse };
 }
 
 function* countInFlight(

@@ -42,17 +42,23 @@ export async function declareTask(call: TaskCall): Promise<Shown<typeof TaskQueu
     );
   const isKept =
     found !== undefined && (ifMissing === true || formatUuid(found.queueId) === knownId);
-  const { queueId, options } = isKept ? found : await configure(call, found?.options);
+  const { queueId, options } = isKept ? found : await configure(call, found);
   const mode = isKept && !retryMode ? { isSettled: true } : await setMode(call, !isKept);
   return { queueId: formatUuid(queueId), leaseTime: options.leaseTime, ...mode };
 }
 
 function configure(
   { edge, write, params: { queue }, body }: TaskCall,
-  current: ConfigureOutcome['options'] | undefined,
+  found: (Pick<ConfigureOutcome, 'options'> & { readonly hasOtherUse: boolean }) | undefined,
 ): Promise<ConfigureOutcome> {
+  const current = found?.options;
+  // The preset would remove messages that others keep.
+  const retention = found?.hasOtherUse && {
+    retentionEnabled: found.options.retentionEnabled,
+    completedRetentionSeconds: found.options.completedRetentionSeconds,
+  };
   const options = {
-    ...(!current?.preset && { preset: 'jobs' }),
+    ...(!current?.preset && { preset: 'jobs', ...retention }),
     ...(current === undefined && { leaseTime: LEASE_SECONDS }),
     ...body.options,
   };
