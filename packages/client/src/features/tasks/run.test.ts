@@ -449,6 +449,23 @@ test.each([
   }
 });
 
+test('a parallel branch may wait again if a step follows its wait', async () => {
+  const job = jobWith([3, 40, 80]);
+  const listen = async (step, _remind, wait) => {
+    const branch = async () => {
+      const data = await wait();
+      return step.run('note', () => data);
+    };
+    const got = [];
+    while (got.length < COUNT)
+      got.push(
+        (await Promise.all([branch(), step.run('other', () => 0).then(() => nap(step))]))[0],
+      );
+    return got;
+  };
+  expect(await play(job, listening(job, listen))).toEqual({ result: [0, 1, 2] });
+});
+
 test('a branch that only listens goes on beside other steps', async () => {
   const job = jobWith([3, 12, 30]);
   const listen = async (step, remind, wait) => {

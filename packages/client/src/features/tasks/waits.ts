@@ -204,7 +204,7 @@ export class Waits {
     for (const earlier of wait.isListenedTo ? [] : this.#all)
       if (earlier.event === wait.event && (earlier.givenTurn !== undefined || earlier.isOvertaken))
         throw new Error(
-          `the step "${name}" waits for the event "${wait.event}", which the earlier wait "${earlier.step!.name}" may take although it has lost a race: use the option timeout in place of the race, or give Promise.race the steps themselves, with no then() or async function around a wait. Parallel branches need an event each`,
+          `the step "${name}" waits for the event "${wait.event}", which the earlier wait "${earlier.step!.name}" may take although it has lost a race: use the option timeout in place of the race, or give Promise.race the steps themselves, with no then() or async function around a wait. Parallel branches need an event each, and a step right after each wait`,
         );
     this.#all.add(wait);
   }
