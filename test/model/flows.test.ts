@@ -13,7 +13,7 @@ it(
   () => {
     const events = new Set<string>();
     for (let i = 0; i < (isLongSuite() ? caseCount(300) : 6); i += 1) {
-      const seed = testSeed() + i;
+      const seed = testSeed(20_272) + i;
       const run = new MixedRun(seed, (host) => new FlowWorkload(host), flowLimits(seed));
       run.run(1500);
       for (const event of run.events) events.add(event);

@@ -20,7 +20,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'condition-ignored': [221, 'a conditional append is stored once'],
   'copy-misplaces-original': [221, 'as its original'],
   'event-id-ignored': [1, 'repeats an event'],
-  'history-write-repeated': [1, 'a history only grows'],
+  'history-write-repeated': [3, 'a history only grows'],
   'suspension-without-time': [20260, 'is open'],
   'history-skips-block': [221, 'copie'],
   'narrowing-lost': [20296, 'a narrowed caller'],

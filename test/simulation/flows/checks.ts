@@ -22,6 +22,10 @@ export class Flow {
   /** Its latest acknowledged suspension: the step of that delivery, and the length of the history. */
   suspension = { step: Infinity, length: 0 };
   isCancelled = false;
+  /** A cancellation of this job itself was sent. */
+  isCalledOff = false;
+  /** It was a spared child when the forced cancellation of its parent was acknowledged. */
+  isOrphan = false;
   /** A worker has run its program to the end, without seeing a cancellation. */
   hasResult = false;
   isRetried = false;

@@ -9,7 +9,12 @@ export type Entry = Readonly<Record<string, any>>;
 export type Operation =
   | { readonly kind: 'run'; readonly bytes: number }
   | { readonly kind: 'sleep' | 'wait'; readonly delayMs: number }
-  | { readonly kind: 'call'; readonly children: readonly string[]; readonly awaits: boolean }
+  | {
+      readonly kind: 'call';
+      readonly children: readonly string[];
+      readonly awaits: boolean;
+      readonly cancellable?: boolean;
+    }
   | { readonly kind: 'fail'; readonly final: boolean };
 
 /** A write, or else the status of an ack. */
@@ -27,9 +32,12 @@ export function programOf(dice: Dice, id: string): Operation[] {
     const children = ['a', 'b'].slice(dice.below(2)).map((it) => `${id}-${i}${it}`);
     return dice.weighted<Operation>([
       [{ kind: 'run', bytes: dice.pick([0, 0, 100, 600]) }, i > 2 ? 100 : 4],
-      [{ kind: 'sleep', delayMs: dice.pick([0, 50, 700]) }, 2],
+      [{ kind: 'sleep', delayMs: dice.pick([0, 50, 700, 3000]) }, 3],
       [{ kind: 'wait', delayMs: dice.pick([300, 2000]) }, 2],
-      [{ kind: 'call', children, awaits: dice.chance(0.85) }, mayCall ? 3 : 0],
+      [
+        { kind: 'call', children, awaits: dice.chance(0.85), cancellable: dice.chance(0.6) },
+        mayCall ? 3 : 0,
+      ],
       [{ kind: 'fail', final: dice.chance(0.2) }, 1],
     ]);
   });
@@ -40,13 +48,23 @@ export function resultOf(id: string): string {
   return id.padEnd(id.length % 3 === 0 ? 90 : 0, '.');
 }
 
-/** A cancelled flow undoes its work with one step and one child. */
+/** The children whose calls are not cancellable, and have no end yet. */
+export function sparedIn(history: readonly Entry[]): string[] {
+  const open = new Set<string>();
+  for (const { kind, job, cancellable } of history)
+    if (kind === 'child') open.delete(job);
+    else if (kind === 'call' && cancellable === false) open.add(job);
+  return [...open];
+}
+
+/** A cancelled flow waits for its spared children, and then undoes its work with one step and one child. */
 export function nextMove(
   id: string,
   program: readonly Operation[],
   history: readonly Entry[],
 ): Move {
   const isCancelled = history.some(({ kind }) => kind === 'cancel');
+  if (isCancelled && sparedIn(history).length > 0) return { entries: [], suspend: true };
   const undo: Operation[] = [{ kind: 'run', bytes: 0 }];
   if (!id.includes('-')) undo.push({ kind: 'call', children: [`${id}-undo`], awaits: true });
   let waits = 0;
@@ -89,7 +107,8 @@ function moveOf(
       const due = operation.children.filter(
         (it) => callAt(it) < 0 || (endOf(it)?.state === 'failed' && callAt(it) < retriedAt!),
       );
-      const entries = due.map((job) => ({ kind: 'call', name, job }));
+      const { cancellable } = operation;
+      const entries = due.map((job) => ({ kind: 'call', name, job, cancellable }));
       if (entries.length > 0) return { entries, suspend: operation.awaits };
       if (!operation.awaits) return undefined;
       if (operation.children.some(hasFailed)) return fail(false);

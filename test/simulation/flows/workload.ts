@@ -17,7 +17,7 @@ import { configureCommand } from '../mixed/operators.ts';
 import { ENTITIES, isOpenState, read, Scene, submit as submitAs } from '../mixed/scene.ts';
 import type { Host, Script, Workload } from '../mixed/scene.ts';
 import { ENDS, Flow, WAITS, ZOMBIE } from './checks.ts';
-import { nextMove, programOf, resultOf } from './program.ts';
+import { nextMove, programOf, resultOf, sparedIn } from './program.ts';
 import type { Entry, Move, Operation } from './program.ts';
 
 const ACCESS = { tenant: 'flows' };
@@ -37,6 +37,8 @@ export const FLOW_EVENTS = [
   'flowEventRepeated',
   'flowCompensated',
   'flowOutranCancellation',
+  'flowChildSpared',
+  'flowSparedChildForced',
   'flowOverdue',
   'flowChildReopened',
   'flowErased',
@@ -75,6 +77,7 @@ export class FlowWorkload implements Workload {
   #clock = 0;
   #phase: 'new' | 'beginning' | 'begun' = 'new';
   #keepsRecords = true;
+  #childrenHaveDeadline = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -122,12 +125,14 @@ export class FlowWorkload implements Workload {
     const { dice } = this.#scene;
     this.#phase = 'beginning';
     this.#keepsRecords = dice.chance(0.7);
-    const commands: Command[] = QUEUES.flatMap((queue) => [
+    const deadlines = QUEUES.map(() => dice.pick([0, 0, 2]));
+    this.#childrenHaveDeadline = deadlines[1]! > 0;
+    const commands: Command[] = QUEUES.flatMap((queue, i) => [
       configureCommand(this.#scene, queue, {
         retryLimit: 1000,
         maxExpiries: 1000,
         durableSteps: dice.chance(0.7),
-        jobDeadlineSeconds: dice.pick([0, 0, 2]),
+        jobDeadlineSeconds: deadlines[i],
         jobKeepSeconds: Number(!this.#keepsRecords),
         retentionEnabled: true,
         completedRetentionSeconds: 1,
@@ -178,12 +183,16 @@ export class FlowWorkload implements Workload {
     while (entries !== undefined && !(mayFail && dice.chance(0.05))) {
       let move = nextMove(flow.id, this.#programs.get(flow.id)!, entries);
       const isTold = entries.some(({ kind }) => kind === 'cancel');
+      // It never ends by itself, so the run fails unless the broker ends it.
+      if (flow.isOrphan && !flow.isRetried && !isTold) move = { entries: [], suspend: true };
       if (move === 'completed' && mayFail && dice.chance(0.1)) yield* this.#cancel(flow);
       if (typeof move === 'string') return yield* this.#ack(delivery, move, isTold);
-      if (move.entries.length > 0 && dice.chance(0.3)) move = { entries: move.entries };
+      if (move.entries.length > 0 && dice.chance(0.5)) move = { entries: move.entries };
       let result = yield* this.#write(delivery, entries.length, move);
       if (result === undefined || (mayFail && dice.chance(0.1)))
         result = yield* this.#write(delivery, entries.length, move);
+      const hasSpared = move.entries.some(({ cancellable }) => cancellable === false);
+      if (hasSpared && mayFail && dice.chance(0.3)) yield* this.#cancel(flow);
       if (result === 'suspended' || result === 'job_not_held') return true;
       if (result === 'state_full') return yield* this.#ack(delivery, 'retry');
       if (result !== 'stored' && result !== 'behind') break;
@@ -318,8 +327,14 @@ export class FlowWorkload implements Workload {
 
   *#cancel(flow: Flow): Script {
     const force = this.#scene.dice.chance(0.2);
+    flow.isCalledOff = true;
     const outcome = yield* submit({ kind: 'changeJob', id: flow.id, action: 'cancel', force });
     if (outcome?.kind !== 'changeJob') return;
+    if (force && outcome.state === 'cancelled')
+      for (const id of sparedIn((yield* this.#history(flow, 'leader')) ?? [])) {
+        this.#flowOf(id).isOrphan = true;
+        this.#host.count('flowSparedChildForced');
+      }
     flow.isCancelled ||= outcome.state === 'cancelled' || outcome.cancelling === true;
     if (isOpenState(outcome.state) && (force || !outcome.cancelling))
       this.#host.violate(ENDS, `the cancellation of job ${flow.id} is not stored`);
@@ -387,8 +402,23 @@ export class FlowWorkload implements Workload {
       this.#host.count('flowChildReopened');
     if (entries.some(({ error }) => error?.includes('[state_full]')))
       this.#host.count('flowNeverFits');
+    this.#checkSpared(entries, flow.entries.length);
     check(entries);
     return entries;
+  }
+
+  /** A spared child is not cancelled with its parent, so each such end needs another cause. */
+  #checkSpared(entries: readonly Entry[], from: number): void {
+    const cancelAt = entries.findIndex(({ kind }) => kind === 'cancel');
+    for (let i = Math.max(from, cancelAt); cancelAt >= 0 && i < entries.length; i += 1) {
+      const { kind, job, state } = entries[i]!;
+      if (kind !== 'child' || !sparedIn(entries.slice(0, i)).includes(job)) continue;
+      const child = this.#flowOf(job);
+      const isErased = [...this.#erasures].some((it) => it(child));
+      if (state === 'completed') this.#host.count('flowChildSpared');
+      if (state === 'cancelled' && !child.isCalledOff && !isErased && !this.#childrenHaveDeadline)
+        this.#host.violate(ENDS, `the spared job ${job} is cancelled with its parent`);
+    }
   }
 
   /** Reads records, and checks those that have ended. */
