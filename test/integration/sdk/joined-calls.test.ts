@@ -135,7 +135,7 @@ test('calls whose joined request gets no response fail, and are not sent again',
 
 test('a client whose own fetch parses each body as JSON keeps working', async () => {
   const name = queueName();
-  const parsing = () => tapped(({ body }) => void (body && JSON.parse(body))).queen;
+  const parsing = () => tapped(({ body }) => void JSON.parse(body || '0')).queen;
   const [sender, counter] = [parsing(), parsing()];
   await Promise.all([...times(10, (i) => sender.ephemeral.send(name, i)), ...count(counter, name)]);
   expect((await sender.ephemeral.pop(name, { batch: 20 })).messages).toHaveLength(10);

@@ -54,21 +54,21 @@ export class JoiningTransport implements Transport {
   readonly #inner: Transport;
   readonly #platform: Platform;
   readonly #form: OptionalForm;
-  readonly #needsKey: boolean;
+  readonly #isOwnFetch: boolean;
   readonly #lines = new Map<string, Line>();
 
-  /** @param needsKey `inner` may throw at a body that is not JSON, so only calls that can be repeated are joined. */
-  constructor(inner: Transport, platform: Platform, form: OptionalForm, needsKey = false) {
-    this.#needsKey = needsKey;
+  /** @param isOwnFetch it may throw at a body that is not JSON. Ephemeral calls could not be repeated then, so they go alone. */
+  constructor(inner: Transport, platform: Platform, form: OptionalForm, isOwnFetch = false) {
+    this.#isOwnFetch = isOwnFetch;
     this.#inner = inner;
     this.#platform = platform;
     this.#form = form;
   }
 
   send(request: TransportRequest): Exchange {
-    const lacksKey = this.#needsKey && request.headers['idempotency-key'] === undefined;
+    const goesAlone = this.#isOwnFetch && request.path.includes('/ephemeral/');
     const text =
-      !lacksKey && JOINED_PATHS.has(request.path) && this.#form.isUsable
+      !goesAlone && JOINED_PATHS.has(request.path) && this.#form.isUsable
         ? textOf(request)
         : undefined;
     if (text === undefined) return this.#inner.send(request);
