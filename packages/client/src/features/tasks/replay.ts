@@ -114,6 +114,12 @@ export class Replay implements HistoryListener {
   #answered: Cancellation | undefined;
   /** Whether the code is reacting to the failure of a step that was no compensation. */
   #isCompensating = false;
+  readonly #withheld: string | undefined;
+
+  /** @param withheld the name of a step whose outcome the code never gets. */
+  constructor(withheld?: string) {
+    this.#withheld = withheld;
+  }
 
   /** Whether the code has asked for no step since it last got an outcome. */
   get isSilent(): boolean {
@@ -286,7 +292,8 @@ export class Replay implements HistoryListener {
     }
     if (record.state === 'due') this.due.add(step);
     else this.due.delete(step);
-    if (record.end !== undefined) insertSorted(this.#ended, step, orderOf);
+    if (record.end !== undefined && name !== this.#withheld)
+      insertSorted(this.#ended, step, orderOf);
   }
 
   onCancel(cancellation: Cancellation): void {

@@ -3,7 +3,7 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ackOf, NonRetryableError } from '../../consume/failure.ts';
+import { ackOf, GIVE_BACK, NonRetryableError } from '../../consume/failure.ts';
 import { NODE_PLATFORM } from '../../platform/node-platform.ts';
 import { WEB_PLATFORM } from '../../platform/platform.ts';
 import { SUSPENDED } from '../jobs/attempt.ts';
@@ -138,6 +138,8 @@ async function play(job, codeOf, { faults = [], turns = [], platform = NODE_PLAT
     );
     const end = await Promise.race([delivery, killed.promise]);
     expect(repeats).toEqual([]);
+    // A first delivery is given back if it has to replay.
+    if (end.error?.endsWith(GIVE_BACK.message) && !port.job.hasHistory) continue;
     if (end.result !== SUSPENDED) return end;
     if (job.suspension && !job.wake()) return { result: 'waits for ever' };
   }
@@ -341,12 +343,33 @@ const LISTENERS = {
     await remind();
     return [first, await wait(), await wait()];
   },
+  async 'a loop over all() of a wait and two steps'(step, remind, wait) {
+    const got = [];
+    const twoSteps = () => remind().then(() => nap(step));
+    while (got.length < COUNT) got.push((await Promise.all([wait(), twoSteps()]))[0]);
+    return got;
+  },
   async 'all with a step that fails'(step, remind, wait) {
     const failing = step.run('no', () => Promise.reject(new Error('no')), { retries: 0 });
     await failing.catch((it) => it.code && Promise.reject(it));
     await Promise.all([failing, wait()]).catch(() => {});
     await remind();
     return Promise.all([wait(), wait(), wait()]);
+  },
+};
+
+/** After a failure of `all()`, a wait inside a function is a hidden race. So these are never cancelled. */
+const WRAPPED = {
+  async 'a loop over all() of branches that end with a wait'(step, remind, wait) {
+    const got = await step.run('list', () => []);
+    const branch = async (last) => {
+      await remind();
+      return await last();
+    };
+    const other = () => nap(step).then(() => step.waitForEvent('other', nth(1), { timeout: 3 }));
+    // It changes the result of a step, which no other replay may see.
+    while (got.length < COUNT) got.push((await Promise.all([branch(wait), branch(other)]))[0]);
+    return got;
   },
 };
 
@@ -367,28 +390,30 @@ const arrivals = fc
   .array(ms, { minLength: COUNT, maxLength: COUNT })
   .map((it) => it.toSorted((a, b) => a - b));
 
-test.each(Object.keys(LISTENERS))('each event is given once and in order with %s', (form) =>
-  check(
-    fc.asyncProperty(
-      arrivals,
-      disturbances(),
-      fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
-      fc.constantFrom(signal, checked),
-      async (times, disturbed, platform, given) => {
-        const job = jobWith(times);
-        const listen = LISTENERS[form];
-        // A loop that has lost an event would never end.
-        const code = listening(
-          job,
-          (...args) => Promise.race([listen(...args), args[0].sleep('end', 500)]),
-          given,
-        );
-        expect(await play(job, code, { ...disturbed, platform })).toEqual({ result: [0, 1, 2] });
-        expect(await play(job, code)).toEqual({ result: [0, 1, 2] });
-      },
+test.each(Object.keys({ ...LISTENERS, ...WRAPPED }))(
+  'each event is given once and in order with %s',
+  (form) =>
+    check(
+      fc.asyncProperty(
+        arrivals,
+        disturbances(),
+        fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
+        fc.constantFrom(signal, checked),
+        async (times, disturbed, platform, given) => {
+          const job = jobWith(times);
+          const listen = LISTENERS[form] ?? WRAPPED[form];
+          // A loop that has lost an event would never end.
+          const code = listening(
+            job,
+            (...args) => Promise.race([listen(...args), args[0].sleep('end', 500)]),
+            given,
+          );
+          expect(await play(job, code, { ...disturbed, platform })).toEqual({ result: [0, 1, 2] });
+          expect(await play(job, code)).toEqual({ result: [0, 1, 2] });
+        },
+      ),
+      40,
     ),
-    40,
-  ),
 );
 
 test('replays agree on lost waits, whenever the job is cancelled', () =>

@@ -12,11 +12,13 @@ import { parseWith } from './definition.ts';
 import type { Definition } from './definition.ts';
 import type { Cancellation, Draft, Entry, StepKind } from './history.ts';
 import type { Exchanged, Port, Refusal, Runtime } from './port.ts';
+import { needsEvent } from './probe.ts';
 import { Replay, StepError } from './replay.ts';
 import type { Asked, Step } from './replay.ts';
 import { StepAttempt, StepMethods } from './steps.ts';
 import type { StepHost } from './steps.ts';
 import type { Steps, TaskContext } from './types.ts';
+import { hiddenRace } from './waits.ts';
 
 /** Bounds of the entries of one request. A longer entry is sent alone. */
 const ENTRIES_MAX = 1000;
@@ -46,6 +48,9 @@ export class Run implements StepHost, AttemptListener {
   #delivery: PromiseWithResolvers<unknown> | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
+  /** The delivery whose input the code has got, while it lasts, and that input as it was before. */
+  #firstPort: Port | undefined;
+  #inputCopy: { readonly input: unknown } | undefined;
   /** How the code has ended. */
   #outcome: Outcome | undefined;
   /** Why the code may not go on. It does not see that, except in its signals. */
@@ -107,6 +112,26 @@ export class Run implements StepHost, AttemptListener {
     }
   }
 
+  async clearSuspects(step: Step, write: () => void): Promise<void> {
+    const [port, { event, suspects }] = [this.port!, step.wait!];
+    // A job that has begun without a history has kept no copy of its input. Its next delivery will.
+    if (port === this.#firstPort && this.#inputCopy === undefined) return this.#stop(GIVE_BACK);
+    const attempt = new StepAttempt(this.id, step);
+    this.begin(attempt);
+    try {
+      const input = port === this.#firstPort ? this.#inputCopy!.input : port.job.input;
+      for (const name of suspects.splice(0)) {
+        const isUsed = await needsEvent(this, port, structuredClone(input), { name, event });
+        if (isUsed !== true)
+          throw isUsed === undefined ? GIVE_BACK : hiddenRace(step.name, event, name);
+      }
+      write();
+    } catch (error) {
+      this.#stop(error);
+    }
+    this.end(attempt);
+  }
+
   begin(attempt: StepAttempt): void {
     this.#endLimit();
     this.#running.add(attempt);
@@ -149,8 +174,10 @@ export class Run implements StepHost, AttemptListener {
   async #call(given: unknown): Promise<void> {
     const { input, output, run } = this.definition;
     this.#hasBegun = true;
+    this.#firstPort = this.port;
     this.#startLimit();
     try {
+      if (this.port!.job.hasHistory) this.#inputCopy = { input: structuredClone(given) };
       const parsed = input === undefined ? given : await check('input', input, given);
       const result = await run!(parsed, new Context(this));
       this.#outcome = { result: output ? await check('result', output, result) : result };
@@ -365,7 +392,7 @@ export class Run implements StepHost, AttemptListener {
     const delivery = this.#delivery!;
     this.#endLimit();
     this.port!.listener = undefined;
-    this.port = this.#delivery = undefined;
+    this.port = this.#delivery = this.#firstPort = this.#inputCopy = undefined;
     return delivery;
   }
 

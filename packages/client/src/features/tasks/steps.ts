@@ -49,6 +49,8 @@ export interface StepHost {
   readonly port: Port | undefined;
   /** Undefined if the run cannot go on. */
   ask(kind: StepKind, name: string, asked: Asked): Step | undefined;
+  /** Calls `write` if the suspects of a wait have lost no event, and otherwise ends the run. Never rejects. */
+  clearSuspects(step: Step, write: () => void): Promise<void>;
   begin(attempt: StepAttempt): void;
   end(attempt: StepAttempt): void;
 }
@@ -162,8 +164,12 @@ export class StepMethods {
       const { timeout } = options;
       const delayMs = timeout === undefined ? undefined : readMs('timeout', timeout);
       const host = this.#host;
-      const start = (it: Step): void =>
-        host.replay.write(it, { kind: 'wait', name: it.name, event, delayMs });
+      const start = (it: Step): void => {
+        const write = (): void =>
+          host.replay.write(it, { kind: 'wait', name: it.name, event, delayMs });
+        if (wait.suspects.length === 0) write();
+        else void host.clearSuspects(it, write);
+      };
       const follow = (step: Step | undefined): void => void (step && passOn(step, schema));
       const wait: Wait = new Wait(host.replay.waits, event, () =>
         follow(host.ask('wait', name, { start, wait })),

@@ -4,6 +4,7 @@
 // shows that the others have lost. Such a wait keeps its outcome until the code listens again. If another wait needs
 // its event first, it is given up, and the history puts the event back.
 
+import { NonRetryableError } from '../../consume/failure.ts';
 import type { StepRecord } from './history.ts';
 
 /** What a wait needs of its step. */
@@ -91,6 +92,8 @@ export class Wait {
   readonly event: string;
   readonly promise: Promise<unknown>;
   step: WaitStep | undefined;
+  /** The earlier waits for its event that have given theirs to code which may have lost a race. */
+  readonly suspects: string[] = [];
   readonly #waits: Waits;
   readonly #askAgain: () => void;
   #resolve!: (result: unknown) => void;
@@ -177,6 +180,13 @@ export class Wait {
   }
 }
 
+/** The error of a wait whose event an earlier one may take. */
+export function hiddenRace(name: string, event: string, earlier: string): Error {
+  return new NonRetryableError(
+    `the step "${name}" waits for the event "${event}", which the earlier wait "${earlier}" may take although it has lost a race: use the option timeout in place of the race, or give Promise.race the steps themselves, with no then() or async function around a wait. Parallel branches need an event each`,
+  );
+}
+
 /** The waits of a run whose outcome the code has not got, or may have dropped. */
 export class Waits {
   /** It grows whenever the code has done all that it can. */
@@ -198,14 +208,16 @@ export class Waits {
     this.#doubtful.length = 0;
   }
 
-  /** Throws if an earlier wait may swallow its event, or may have done so. */
+  /** Throws if an earlier wait may swallow its event. One that may have done so becomes its suspect. */
   add(wait: Wait, name: string): void {
     // One that was given up has been checked before.
-    for (const earlier of wait.isListenedTo ? [] : this.#all)
-      if (earlier.event === wait.event && (earlier.givenTurn !== undefined || earlier.isOvertaken))
-        throw new Error(
-          `the step "${name}" waits for the event "${wait.event}", which the earlier wait "${earlier.step!.name}" may take although it has lost a race: use the option timeout in place of the race, or give Promise.race the steps themselves, with no then() or async function around a wait. Parallel branches need an event each, and a step right after each wait`,
-        );
+    for (const earlier of wait.isListenedTo ? [] : this.#all) {
+      if (earlier.event !== wait.event) continue;
+      if (earlier.givenTurn !== undefined) {
+        wait.suspects.push(earlier.step!.name);
+        this.remove(earlier);
+      } else if (earlier.isOvertaken) throw hiddenRace(name, wait.event, earlier.step!.name);
+    }
     this.#all.add(wait);
   }
 

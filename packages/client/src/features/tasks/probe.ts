@@ -1,0 +1,64 @@
+// Finds out whether a task's code has used an event. A wait inside a function may have lost a race that does not show, or be
+// one branch of `Promise.all`. A second replay withholds its event: only after a race does the code go on without it.
+
+import { parseWith } from './definition.ts';
+import type { Entry, StepKind } from './history.ts';
+import type { Port } from './port.ts';
+import { Replay } from './replay.ts';
+import type { Asked, Step } from './replay.ts';
+import { StepMethods } from './steps.ts';
+import type { StepHost } from './steps.ts';
+import type { Steps, TaskContext } from './types.ts';
+
+/** The wait whose event is withheld. */
+export interface Suspect {
+  readonly name: string;
+  readonly event: string;
+}
+
+/**
+ * Whether the code needs the suspect's event before it waits for another of that name. No step starts.
+ * @param input a copy, and the history is read again, because the code may change the values that it gets.
+ */
+export async function needsEvent(
+  { id, definition, runtime }: StepHost,
+  port: Port,
+  input: unknown,
+  suspect: Suspect,
+): Promise<boolean | undefined> {
+  const replay = new Replay(suspect.name);
+  const { history } = replay;
+  for (let length = 1; history.length < length;) {
+    const page = await port.exchange({ from: history.length, entries: [], suspend: false });
+    if (page.status === 'refused' || page.entries === undefined) return undefined;
+    for (const entry of page.entries as Entry[]) history.add(entry);
+    ({ length } = page);
+  }
+  let hasGoneOn = false;
+  const ask = (kind: StepKind, name: string, asked: Asked): Step | undefined => {
+    try {
+      const step = replay.ask(kind, name, asked);
+      hasGoneOn ||= step.record === undefined && asked.wait?.event === suspect.event;
+      return step;
+    } catch {
+      hasGoneOn = true;
+      return undefined;
+    }
+  };
+  const context: TaskContext = {
+    id,
+    idempotencyKey: id,
+    attempt: port.job.attempt,
+    signal: new AbortController().signal,
+    progress: () => Promise.resolve(),
+    step: new StepMethods({ id, definition, runtime, replay, ask } as StepHost) as unknown as Steps,
+  };
+  const parsed = definition.input === undefined ? input : await parseWith(definition.input, input);
+  (async () => definition.run!(parsed, context))().catch(() => (hasGoneOn = true));
+  for (;;) {
+    await new Promise<void>((resolve) => runtime.whenSettled(resolve));
+    replay.waits.turn += 1;
+    if (hasGoneOn || !replay.canDeliver) return !hasGoneOn && replay.open.has(suspect.name);
+    replay.deliver();
+  }
+}

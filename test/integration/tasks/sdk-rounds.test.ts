@@ -1,0 +1,52 @@
+// Parallel branches that wait for their events again look like a race whose loser has taken an event.
+
+import { event, task } from '@queen-ts/client';
+import { expect, test } from 'vitest';
+import { endOf, start } from './sdk-scene.ts';
+
+const NAMES = ['legal', 'finance'];
+
+test.each(['early', 'late'])('rounds of parallel approvals get their %s events', async (when) => {
+  const { queen, clock } = await start();
+  let askedCount = 0;
+  const review = task('review', {
+    async run(votes: number[][], { step }) {
+      const ask = async (name) => {
+        await step.run(`ask ${name}`, () => (askedCount += 1));
+        return await step.waitForEvent(name, event(name));
+      };
+      while (votes.length < 3) votes.push(await Promise.all(NAMES.map(ask)));
+      return votes;
+    },
+  });
+  const job = await queen.submit(review, []);
+  if (when === 'late') void queen.work(review);
+  for (const vote of [1, 2, 3, 4, 5, 6]) {
+    await clock.advance(2000);
+    await job.sendEvent(event(NAMES[(vote + 1) % 2]!), vote);
+  }
+  if (when === 'early') void queen.work(review);
+  await clock.advance(5000);
+  expect(JSON.stringify(await endOf(job))).toBe('[[1,2],[3,4],[5,6]]');
+  expect(askedCount).toBe(6);
+});
+
+test('a job whose first delivery gets to a second round goes on in the next', async () => {
+  const { queen, clock, errors } = await start();
+  const go = event<number>('go');
+  const flow = task('flow', {
+    retries: 0,
+    async run(got: number[], { step, id }) {
+      const send = () => step.run('send', () => queen.job(id).sendEvent(go, got.length + 1));
+      const twoSteps = () => send().then(() => step.run('other', () => 0));
+      const late = () => twoSteps().then(() => step.run('last', () => 0));
+      while (got.length < 2)
+        got.push((await Promise.all([step.waitForEvent('go', go), late()]))[0]!);
+      return got;
+    },
+  });
+  void queen.work(flow);
+  const job = await queen.submit(flow, []);
+  await clock.advance(5000);
+  expect([await endOf(job), errors]).toEqual([[1, 2], []]);
+});
