@@ -4250,7 +4250,7 @@ type TraceBody = {
   readonly traceNames?: readonly string[] | string | null | undefined;
   /** Default: `event`. */
   readonly eventType?: string | null | undefined;
-  /** Any JSON value of up to 64 KiB. Not encrypted. */
+  /** Any JSON value of up to 64 KiB. Encrypted if its queue is. */
   readonly data?: unknown;
   readonly messageId?: string | null | undefined;
   readonly consumerGroup?: string | null | undefined;

@@ -13,7 +13,10 @@ export const TraceBody = z
     partitionId: Text.describe('Of the message. Without it the event is found by name only.'),
     traceNames: Names.describe('Up to 32 names that group events across messages and queues.'),
     eventType: Text.describe('Default: `event`.'),
-    data: z.unknown().optional().describe('Any JSON value of up to 64 KiB. Not encrypted.'),
+    data: z
+      .unknown()
+      .optional()
+      .describe('Any JSON value of up to 64 KiB. Encrypted if its queue is.'),
     messageId: Text,
     consumerGroup: Text,
     worker: Text,
