@@ -5,6 +5,7 @@ import { ByteWriter, formatUuid, readIdWords } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
 import { decodeFramedPop } from '@queen-ts/client/internal';
 import {
+  AckItems,
   DEFAULT_TENANT,
   ID_WORDS,
   NO_OPENER,
@@ -40,6 +41,8 @@ const CONTEXT = {
   scratch: new PushItems(),
   binary: { bytesMax: 1 << 20, inflate: createInflater() },
 };
+
+const TRANSACTION_CONTEXT = { ...CONTEXT, scratch: { push: CONTEXT.scratch, ack: new AckItems() } };
 
 /** What a run came to. */
 export interface BinaryResult {
@@ -114,7 +117,7 @@ function hasOddHead(body: Uint8Array): boolean {
 
 function commandOf(body: Uint8Array): PushCommand | undefined {
   if (isTransaction(body)) {
-    const request = parseTransaction(body, CONTEXT);
+    const request = parseTransaction(body, TRANSACTION_CONTEXT);
     return request.kind === 'request' ? request.command.push : undefined;
   }
   const parsed = parsePush(body, CONTEXT);
