@@ -78,11 +78,10 @@ export function planReplayDeadLetter(
     producerSub: null,
     isSealed: record.isEncrypted,
   };
-  const copy = pushOfCopy(context, command, queue, envelope);
   const isReturn = queue === source.name && partition === home;
   // Kafka consumers are other groups, so they do not get a reserved copy.
-  const reservation = isReserved ? { lanes: Uint32Array.of(NO_LANE), queues: [source.key] } : {};
-  const sent = Object.assign(copy, { isReturn }, reservation);
+  const reservation = isReserved && { lanes: Uint32Array.of(NO_LANE), queues: [source.key] };
+  const sent = { ...pushOfCopy(context, command, queue, envelope), isReturn, ...reservation };
   // The grant for a queue covers the hidden queues of its filtered groups.
   const push =
     isReserved && source.isHidden
