@@ -10,10 +10,10 @@ import { TestMembers } from '../testing/test-members.ts';
 // The feature of the next version is whatever is done to the queue "new".
 vi.mock('@queen-ts/protocol', async (original) => {
   const protocol = await original();
-  const old = protocol.CLUSTER_VERSION_MIN;
+  const { CLUSTER_VERSION_MIN: old, CLUSTER_VERSION_MAX: newest } = protocol;
   return {
     ...protocol,
-    clusterVersionOf: (command) => ((command.scope ?? command).queue === 'new' ? old + 1 : old),
+    clusterVersionOf: (command) => ((command.scope ?? command).queue === 'new' ? newest : old),
   };
 });
 

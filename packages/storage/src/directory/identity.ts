@@ -17,7 +17,7 @@ import { writeFileAtomically } from '../files.ts';
 export const IDENTITY_FILE = 'identity.json';
 
 /** The newest version of a directory that this build opens: its newest cluster version. */
-export const DIRECTORY_VERSION_MAX = 8;
+export const DIRECTORY_VERSION_MAX = 9;
 
 const FORMAT_NAME = 'queen-ts data directory';
 

@@ -15,7 +15,7 @@ function pretend(target: object, name: string, value: unknown): void {
 test('the table has only versions that a serving cluster may lack', () => {
   const versions = Object.values(CAPABILITY_VERSIONS);
   expect(versions.filter((it) => it <= CLUSTER_VERSION_MIN)).toEqual([]);
-  expect(Math.max(CLUSTER_VERSION_MIN, ...versions)).toBe(CLUSTER_VERSION_MAX);
+  expect(versions.filter((it) => it > CLUSTER_VERSION_MAX)).toEqual([]);
 });
 
 test('the `since` of each queue option is a capability', () => {

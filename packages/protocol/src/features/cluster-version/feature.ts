@@ -6,7 +6,7 @@ import { storedRecord } from '../../records/stored-record.ts';
 import type { ProtocolFeature } from '../feature.ts';
 
 /** The newest cluster version that this build supports. The first release is version 1. */
-export const CLUSTER_VERSION_MAX = 8;
+export const CLUSTER_VERSION_MAX = 9;
 
 /** The oldest cluster version at which this build plans and serves. It replays older data, and raises it at once. */
 export const CLUSTER_VERSION_MIN = 7;
