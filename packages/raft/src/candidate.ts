@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { Core } from './core.ts';
+import { mayElect } from './floor.ts';
 import { isForeignDisk, refuseIdentity } from './identity.ts';
 import { becomeLeader } from './leader.ts';
 import { votersOf } from './membership.ts';
@@ -61,6 +62,7 @@ function mayCampaign(core: Core): boolean {
     core.memberships.mayVote(core.id) &&
     !core.isIdentityRefused &&
     !core.isDiskStalled &&
+    mayElect(core, core.log.last) &&
     core.log.pendingSnapshot === undefined
   );
 }

@@ -3,6 +3,7 @@
 
 import { assert, randomBelow } from '@queen-ts/base';
 import type { Rng } from '@queen-ts/base';
+import { Inquiry } from './inquiry.ts';
 import { RaftLog } from './log.ts';
 import { decodeMembership } from './membership-codec.ts';
 import { foundingMembership, memberOf, MembershipHistory, votersOf } from './membership.ts';
@@ -12,6 +13,8 @@ import type { Election, ElectionCause, Leadership } from './role-state.ts';
 import type { RaftLimits, RaftNodeOptions } from './options.ts';
 import { Outbox } from './outbox.ts';
 import type { Entry, LogReader } from './ports.ts';
+import { isOlder, NO_POSITION } from './position.ts';
+import type { Position } from './position.ts';
 import type { Role } from './ready.ts';
 
 /** How much of the log is read at a time when a node starts. */
@@ -35,10 +38,15 @@ export class Core {
   readonly log: RaftLog;
   readonly memberships: MembershipHistory;
   readonly outbox: Outbox;
+  readonly inquiry: Inquiry;
   readonly #rng: Rng;
 
   term: number;
   votedFor: NodeId | 0;
+  /** See `HardState.floor`. */
+  floor: Position;
+  /** Whether the log ends before `floor`. */
+  isBelowFloor: boolean;
   role: Role = 'follower';
   leaderId: NodeId | 0 = 0;
   /** Set in roles preCandidate and candidate. */
@@ -88,6 +96,7 @@ export class Core {
     this.#rng = options.rng;
     this.term = hardState.term;
     this.votedFor = hardState.votedFor;
+    this.floor = hardState.floor ?? NO_POSITION;
     this.outbox = new Outbox(hardState.term);
     const { log: store, appliedIndex } = options;
     this.log = new RaftLog({ store, commitIndex: hardState.commitIndex, appliedIndex });
@@ -103,6 +112,8 @@ export class Core {
     });
     this.#readMemberships(store, options);
     this.resetElectionTimer();
+    this.isBelowFloor = isOlder(this.log.last, this.floor);
+    this.inquiry = this.#startInquiry(options);
     if (!this.isMirror) return;
     this.electionCause = undefined;
     this.commitTo(this.log.lastIndex);
@@ -156,6 +167,7 @@ export class Core {
     assert(first !== undefined, 'append of nothing');
     if (first.index <= this.memberships.latestIndex) this.memberships.truncate(first.index);
     this.log.append(entries);
+    this.isBelowFloor &&= isOlder(this.log.last, this.floor);
     for (const entry of entries) {
       if (entry.type !== 'membership' || entry.term < this.ownTerm) continue;
       this.memberships.append(entry.index, decodeMembership(entry.head));
@@ -166,8 +178,15 @@ export class Core {
   /** Replaces the log and the membership with those of a snapshot. */
   restore(snapshot: SnapshotMeta): void {
     this.log.restore(snapshot);
+    this.isBelowFloor = isOlder(snapshot, this.floor);
     if (snapshot.term >= this.ownTerm) this.memberships.reset(snapshot);
     this.wasIdentityRefused = false;
+  }
+
+  /** Sets a floor that lies beyond the log. */
+  raiseFloor(floor: Position): void {
+    this.floor = floor;
+    this.isBelowFloor = true;
   }
 
   /** Raises the commit index. Returns whether it moved. */
@@ -220,6 +239,17 @@ export class Core {
     this.leaderId = this.id;
     this.electionCause = undefined;
     this.leadership = leadership;
+    this.inquiry.caughtUp();
+  }
+
+  /**
+   * A node with an empty log founds a group with all other voters, or waits to be added. The configured voters count
+   * too, because the disk may be from a time when this node was the only voter.
+   */
+  #startInquiry({ voters, inquiryTicks = 0 }: RaftNodeOptions): Inquiry {
+    if (inquiryTicks === 0 || this.isMirror || this.log.lastIndex === 0) return new Inquiry([], 0);
+    const others = [...votersOf(this.memberships.latest), ...voters].filter((id) => id !== this.id);
+    return new Inquiry(others, inquiryTicks);
   }
 
   #enter(role: Role): void {

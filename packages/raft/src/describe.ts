@@ -4,6 +4,7 @@ import { decodeMembership } from './membership-codec.ts';
 import type { Membership } from './membership.ts';
 import type { Message } from './messages.ts';
 import type { Entry } from './ports.ts';
+import type { Position } from './position.ts';
 import type { PeerStatus, RaftStatus, Ready, SoftState } from './ready.ts';
 
 const TEXT_LENGTH_MAX = 24;
@@ -44,8 +45,9 @@ export function describeReady(ready: Ready): string[] {
   const lines: string[] = [];
   if (softState !== undefined) lines.push(describeSoftState(softState));
   if (hardState !== undefined) {
-    const { term, votedFor, commitIndex } = hardState;
-    lines.push(`hardState t${term} vote=${votedFor} commit=${commitIndex}`);
+    const { term, votedFor, commitIndex, floor } = hardState;
+    const suffix = floor === undefined ? '' : ` floor=${describePosition(floor)}`;
+    lines.push(`hardState t${term} vote=${votedFor} commit=${commitIndex}${suffix}`);
   }
   if (snapshot !== undefined) {
     const { index, term, membership } = snapshot;
@@ -70,6 +72,7 @@ export function describeStatus(status: RaftStatus): string[] {
     ...(status.transferTarget === 0 ? [] : [`transfer=${status.transferTarget}`]),
     ...(status.uncommittedBytes === 0 ? [] : [`uncommitted=${status.uncommittedBytes}`]),
     ...(status.isIdentityRefused ? ['identityRefused'] : []),
+    ...(status.isBelowFloor ? ['belowFloor'] : []),
   ];
   const log = `log=${firstIndex}..${lastIndex} persisted=${status.persistedIndex}`;
   const progress = `commit=${commitIndex} applied=${appliedIndex}`;
@@ -82,8 +85,9 @@ export function describeStatus(status: RaftStatus): string[] {
 function describePeer(peer: PeerStatus): string {
   const { id, state, matchIndex, nextIndex, inflightBytes, ticksSinceHeard } = peer;
   const refused = peer.isIdentityRefused ? ' identityRefused' : '';
+  const lost = peer.hasLostEntries ? ' lostEntries' : '';
   const window = `match=${matchIndex} next=${nextIndex} inflight=${inflightBytes}`;
-  return `  peer ${id} ${state} ${window} heard=${ticksSinceHeard}${refused}`;
+  return `  peer ${id} ${state} ${window} heard=${ticksSinceHeard}${refused}${lost}`;
 }
 
 function describeSoftState(softState: SoftState): string {
@@ -122,7 +126,15 @@ function detailsOf(message: Message): string {
       return '';
     case 'identityConflict':
       return `refused=${message.refusedIncarnation}`;
+    case 'position': {
+      const { floor, last, wantsReply } = message;
+      return `floor=${describePosition(floor)} last=${describePosition(last)}${wantsReply ? ' asks' : ''}`;
+    }
   }
+}
+
+function describePosition({ index, term }: Position): string {
+  return `${index}/t${term}`;
 }
 
 function describeBytes(bytes: Uint8Array): string {

@@ -3,6 +3,7 @@
 
 import { campaign, campaignForTransfer } from './candidate.ts';
 import type { Core } from './core.ts';
+import { mayElect } from './floor.ts';
 import { HistoryConflictError } from './history-conflict.ts';
 import { withholdsVotes } from './identity.ts';
 import type {
@@ -39,7 +40,9 @@ export function stepVoteRequest(core: Core, message: VoteRequest): void {
   }
   if (!preVote && message.term > core.term) core.becomeFollower(message.term, 0);
   const mayGrant =
-    !withholdsVotes(core) && core.log.isUpToDate(message.lastIndex, message.lastTerm);
+    !withholdsVotes(core) &&
+    core.log.isUpToDate(message.lastIndex, message.lastTerm) &&
+    mayElect(core, { index: message.lastIndex, term: message.lastTerm });
   if (preVote) {
     const granted = mayGrant && message.term > core.term;
     // A grant echoes the requested term; a refusal carries this node's term.
@@ -78,6 +81,8 @@ export function stepFollowerAppend(core: Core, message: AppendMessage): void {
   if (conflictAt >= 0) core.append(entries.slice(conflictAt));
   const lastNewIndex = prevIndex + entries.length;
   core.commitTo(Math.min(message.commitIndex, lastNewIndex));
+  const hasCommitted = lastNewIndex >= message.commitIndex && log.lastTerm === message.term;
+  if (hasCommitted) core.inquiry.caughtUp();
   acknowledge(core, message, lastNewIndex);
 }
 

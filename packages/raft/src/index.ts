@@ -11,6 +11,7 @@ export type {
 } from './checkpoints.ts';
 export { Core } from './core.ts';
 export { HistoryConflictError } from './history-conflict.ts';
+export { Inquiry } from './inquiry.ts';
 export { RaftLog } from './log.ts';
 export { decodeMembership, encodeMembership } from './membership-codec.ts';
 export {
@@ -47,6 +48,8 @@ export type {
   LogStore,
   PayloadRange,
 } from './ports.ts';
+export type { Position } from './position.ts';
+export { Progress } from './progress.ts';
 export type {
   PersistToken,
   RaftStatus,

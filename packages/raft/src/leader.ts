@@ -12,10 +12,16 @@ import type { Entry, EntryType } from './ports.ts';
 import { Progress } from './progress.ts';
 import { majorityOf, reachedByMajority } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
-import type { Leadership } from './role-state.ts';
+import type { ElectionCause, Leadership } from './role-state.ts';
 import type { ProposeResult } from './results.ts';
 
 const NO_BYTES = new Uint8Array(0);
+
+/** A peer that has stored nothing for this many election timeouts is no longer current. */
+const STALLED_TIMEOUTS = 2;
+
+/** A leader that could not commit leaves the next election to the others for this many timeouts. */
+const STAND_BACK_TIMEOUTS = 2;
 
 /** Returns the leader's state. The node must be leader. */
 export function leadershipOf(core: Core): Leadership {
@@ -47,6 +53,7 @@ export function becomeLeader(core: Core, incarnations: ReadonlyMap<NodeId, numbe
     uncommittedBytes: 0,
     transfer: undefined,
     commitIndexAtHeartbeat: commitIndex,
+    recentCommitIndexes: [commitIndex, commitIndex],
   };
   core.becomeLeader(leadership);
   syncPeers(core);
@@ -86,7 +93,7 @@ export function appendMembership(core: Core, membership: Membership): Entry {
 }
 
 /**
- * One leader tick: steps down after losing the quorum or the disk, and sends heartbeats when due.
+ * One leader tick: steps down if it can no longer commit, and sends heartbeats when due.
  */
 export function tickLeader(core: Core): void {
   const leadership = leadershipOf(core);
@@ -94,11 +101,13 @@ export function tickLeader(core: Core): void {
   // While the other voters are no faster, none of them would be a better leader.
   if (core.log.commitIndex <= core.log.persistedIndex)
     core.excusedTicks = Math.min(core.stalledTicks, core.sharedStallTicks);
-  const cannotPersist =
-    core.stalledTicks - core.excusedTicks >= core.electionTicks && !core.isOnlyVoter;
-  if (cannotPersist || !hearsQuorum(core, votersOf(core.memberships.latest))) {
-    core.electionCause = cannotPersist ? 'disk_stalled' : 'quorum_lost';
-    return core.becomeFollower(core.term, 0);
+  tickPeers(core);
+  const cause = causeToStepDown(core);
+  if (cause !== undefined) {
+    core.electionCause = cause;
+    core.becomeFollower(core.term, 0);
+    if (cause === 'cannot_commit') core.electionTimeout += STAND_BACK_TIMEOUTS * core.electionTicks;
+    return;
   }
   const { transfer } = leadership;
   if (transfer !== undefined && leadership.tick - transfer.startedAtTick >= core.electionTicks) {
@@ -117,12 +126,65 @@ export function tickLeader(core: Core): void {
 
 /** Whether a majority of `voters` was heard within the last election timeout (6.2, check-quorum). */
 export function hearsQuorum(core: Core, voters: readonly NodeId[]): boolean {
-  const { peers, tick } = leadershipOf(core);
-  const heard = voters.filter((id) => {
-    const heardAtTick = id === core.id ? tick : peers.get(id)?.heardAtTick;
-    return heardAtTick !== undefined && tick - heardAtTick < core.electionTicks;
+  return hasMajority(core, voters, (peer) => isHeard(core, peer));
+}
+
+/** See `PeerStatus.isCurrent`. */
+export function isCurrent(core: Core, peer: Progress): boolean {
+  return (
+    isHeard(core, peer) &&
+    peer.lost === undefined &&
+    peer.matchIndex >= Math.max(1, leadershipOf(core).recentCommitIndexes[0]) &&
+    !isStalled(core, peer, STALLED_TIMEOUTS * core.electionTicks)
+  );
+}
+
+function tickPeers(core: Core): void {
+  const leadership = leadershipOf(core);
+  const { commitIndex, lastIndex } = core.log;
+  if (leadership.tick % core.electionTicks === 0)
+    leadership.recentCommitIndexes = [leadership.recentCommitIndexes[1], commitIndex];
+  for (const peer of leadership.peers.values()) {
+    if (peer.matchIndex >= lastIndex || !isHeard(core, peer)) peer.stalledTicks = 0;
+    else if (peer.state !== 'snapshot') peer.stalledTicks += 1;
+  }
+}
+
+/** A leader stays while the voters that it needs are catching up, because no other leader could do better. */
+function causeToStepDown(core: Core): ElectionCause | undefined {
+  const { electionTicks, sharedStallTicks } = core;
+  if (core.stalledTicks - core.excusedTicks >= electionTicks && !core.isOnlyVoter)
+    return 'disk_stalled';
+  const voters = votersOf(core.memberships.latest);
+  if (!hearsQuorum(core, voters)) return 'quorum_lost';
+  const ticksMax = STALLED_TIMEOUTS * electionTicks + sharedStallTicks;
+  const stores = (peer: Progress): boolean =>
+    isHeard(core, peer) && !isStalled(core, peer, ticksMax);
+  return hasMajority(core, voters, stores) ? undefined : 'cannot_commit';
+}
+
+/** Whether this leader and the peers that pass `counts` are a majority of `voters`. */
+function hasMajority(
+  core: Core,
+  voters: readonly NodeId[],
+  counts: (peer: Progress) => boolean,
+): boolean {
+  const { peers } = leadershipOf(core);
+  const counted = voters.filter((id) => {
+    const peer = peers.get(id);
+    return id === core.id || (peer !== undefined && counts(peer));
   });
-  return heard.length >= majorityOf(voters.length);
+  return counted.length >= majorityOf(voters.length);
+}
+
+function isHeard(core: Core, peer: Progress): boolean {
+  return leadershipOf(core).tick - peer.heardAtTick < core.electionTicks;
+}
+
+/** An oversized append gets another election timeout for each `maxAppendBytes`. */
+function isStalled(core: Core, peer: Progress, ticksMax: number): boolean {
+  const timeouts = Math.floor(peer.awaitedBytes / core.limits.maxAppendBytes);
+  return peer.stalledTicks >= ticksMax + timeouts * core.electionTicks;
 }
 
 /** Sends a heartbeat that carries the newest read-index round. */

@@ -5,6 +5,7 @@
 import { assert } from '@queen-ts/base';
 import type { SnapshotMeta } from './messages.ts';
 import type { Entry, LogReader } from './ports.ts';
+import type { Position } from './position.ts';
 
 /** The fixed size that each entry adds to its own bytes in every limit. */
 export const ENTRY_OVERHEAD_BYTES = 32;
@@ -67,6 +68,10 @@ export class RaftLog {
     return this.termAt(this.lastIndex);
   }
 
+  get last(): Position {
+    return this.positionAt(this.lastIndex);
+  }
+
   get commitIndex(): number {
     return this.#commitIndex;
   }
@@ -102,6 +107,11 @@ export class RaftLog {
     const term = this.term(index);
     assert(term !== undefined, () => `no term for ${index}, log ends at ${this.lastIndex}`);
     return term;
+  }
+
+  /** The position of an index whose term must be known. */
+  positionAt(index: number): Position {
+    return { index, term: this.termAt(index) };
   }
 
   /**

@@ -4,6 +4,7 @@
 import type { Membership } from './membership.ts';
 import type { NodeId } from './node-id.ts';
 import type { Entry } from './ports.ts';
+import type { Position } from './position.ts';
 
 /** What every message carries. */
 export interface MessageHeader {
@@ -109,6 +110,19 @@ export interface IdentityConflict extends MessageHeader {
   readonly refusedIncarnation: number;
 }
 
+/**
+ * Tells the receiver which entries a leader must have, in case its disk has lost them. A node that starts exchanges
+ * this message with every voter, and a leader sends it to a member that lacks entries which it had acknowledged.
+ */
+export interface PositionMessage extends MessageHeader {
+  readonly kind: 'position';
+  /** An entry that is committed, or that the receiver has acknowledged. */
+  readonly floor: Position;
+  /** The sender's last entry. */
+  readonly last: Position;
+  readonly wantsReply: boolean;
+}
+
 export type Message =
   | VoteRequest
   | VoteReply
@@ -118,7 +132,8 @@ export type Message =
   | HeartbeatReply
   | SnapshotMessage
   | TimeoutNow
-  | IdentityConflict;
+  | IdentityConflict
+  | PositionMessage;
 
 /** What identifies a snapshot: the last entry it covers, and who the members were there. */
 export interface SnapshotMeta {

@@ -7,6 +7,7 @@ import { campaign, stepVoteReply, tickCandidate } from './candidate.ts';
 import { proposeMembership, recordLateVoter } from './change-members.ts';
 import { Core } from './core.ts';
 import { reportDisconnected, tickDisconnected } from './disconnect.ts';
+import { stepPosition, tickInquiry } from './floor.ts';
 import {
   stepFollowerAppend,
   stepFollowerHeartbeat,
@@ -24,6 +25,7 @@ import { RaftMirror } from './mirror.ts';
 import type { NodeId } from './node-id.ts';
 import type { RaftNodeOptions } from './options.ts';
 import type { Entry, HardState } from './ports.ts';
+import { NO_POSITION } from './position.ts';
 import type { PersistToken, RaftStatus, Ready, SoftState } from './ready.ts';
 import {
   flushLeader,
@@ -83,6 +85,7 @@ export class RaftNode {
     // or is irrelevant.
     if (message.kind === 'voteRequest') return stepVoteRequest(core, message);
     if (message.kind === 'identityConflict') return stepIdentityConflict(core, message);
+    if (message.kind === 'position') return stepPosition(core, message);
     const isPreVoteGrant = message.kind === 'voteReply' && message.preVote && message.granted;
     if (isPreVoteGrant) return stepVoteReply(core, message);
 
@@ -99,6 +102,7 @@ export class RaftNode {
   tick(): void {
     const core = this.#core;
     core.stalledTicks = this.#persist === undefined ? 0 : core.stalledTicks + 1;
+    tickInquiry(core);
     tickDisconnected(core);
     switch (core.role) {
       case 'follower':
@@ -273,23 +277,30 @@ export class RaftNode {
     return this.#core.electionCause;
   }
 
+  get #isHardStateNew(): boolean {
+    const { term, votedFor, floor } = this.#core;
+    const saved = this.#hardState;
+    return (
+      term !== saved.term || votedFor !== saved.votedFor || floor !== (saved.floor ?? NO_POSITION)
+    );
+  }
+
   get #hasToPersist(): boolean {
-    const { log, term, votedFor } = this.#core;
-    const { term: savedTerm, votedFor: savedVote } = this.#hardState;
-    const isHardStateNew = term !== savedTerm || votedFor !== savedVote;
-    return isHardStateNew || log.hasUnpersisted || log.pendingSnapshot !== undefined;
+    const { log } = this.#core;
+    return this.#isHardStateNew || log.hasUnpersisted || log.pendingSnapshot !== undefined;
   }
 
   #takePersist(): Pick<
     Ready,
     'hardState' | 'snapshot' | 'entries' | 'mustSync' | 'persistUpTo' | 'messagesAfterPersist'
   > {
-    const { log, outbox, term, votedFor } = this.#core;
+    const { log, outbox, term, votedFor, floor } = this.#core;
     if (this.#persist !== undefined || !this.#hasToPersist) {
       return { entries: [], mustSync: false, messagesAfterPersist: [] };
     }
-    const hardState = { term, votedFor, commitIndex: log.durableCommitIndex };
-    const isHardStateNew = term !== this.#hardState.term || votedFor !== this.#hardState.votedFor;
+    const commitIndex = log.durableCommitIndex;
+    const hardState = { term, votedFor, commitIndex, ...(floor !== NO_POSITION && { floor }) };
+    const isHardStateNew = this.#isHardStateNew;
     if (isHardStateNew) this.#hardState = hardState;
     const { pendingSnapshot: snapshot } = log;
     // Any other message waits for the whole log, so it must not wait for one partial persist after another.
@@ -321,7 +332,7 @@ export class RaftNode {
   }
 }
 
-type CurrentMessage = Exclude<Message, { kind: 'voteRequest' | 'identityConflict' }>;
+type CurrentMessage = Exclude<Message, { kind: 'voteRequest' | 'identityConflict' | 'position' }>;
 type LeaderMessage = Extract<Message, { kind: 'append' | 'heartbeat' | 'snapshot' | 'timeoutNow' }>;
 
 function isFromLeader(message: Message): message is LeaderMessage {

@@ -58,5 +58,10 @@ export interface RaftNodeOptions {
    * voters have not committed its entries either. Default: 0.
    */
   readonly sharedStallTicks?: number;
+  /**
+   * For how many ticks a started node waits for the positions of the other voters before it votes. It does not wait
+   * once it has caught up with a leader. With 0, the default, it does not ask.
+   */
+  readonly inquiryTicks?: number;
   readonly limits: RaftLimits;
 }

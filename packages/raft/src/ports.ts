@@ -4,6 +4,7 @@
 import type { MessageStore, StoredRange } from '@queen-ts/base';
 import type { CompactedRecord, Entry } from './entry.ts';
 import type { NodeId } from './node-id.ts';
+import type { Position } from './position.ts';
 
 export type { CompactedRecord, Entry, EntryType, PayloadRange } from './entry.ts';
 
@@ -17,6 +18,8 @@ export interface HardState {
    * Highest index known committed. It is not saved on every change, so it may lag after a crash.
    */
   readonly commitIndex: number;
+  /** The node votes for no log that ends before this position, not even for its own. Absent if it never had a floor. */
+  readonly floor?: Position;
 }
 
 /**

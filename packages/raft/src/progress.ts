@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { NodeId } from './node-id.ts';
+import type { Position } from './position.ts';
 
 /**
  * `probe`: the peer's match index is unknown, so it gets one append per heartbeat. `replicate`:
@@ -34,7 +35,12 @@ export class Progress {
   incarnation = 0;
   /** Whether the next heartbeat reply should trigger a check for lost appends. */
   isCheckDue = false;
+  /** Set while the peer lacks entries that it had acknowledged: the position that it must reach again. */
+  lost: Position | undefined;
+  /** Ticks for which the peer has responded and lacked entries, without storing one. */
+  stalledTicks = 0;
   #isProbeSent = false;
+  #probeBytes = 0;
   #inflights: Inflight[] = [];
   #inflightBytes = 0;
 
@@ -58,6 +64,11 @@ export class Progress {
     return this.#inflightBytes;
   }
 
+  /** The size of the oldest append that awaits its ack. */
+  get awaitedBytes(): number {
+    return this.#state === 'probe' ? this.#probeBytes : (this.#inflights[0]?.sizeBytes ?? 0);
+  }
+
   /** Whether sending entries to the peer must wait. */
   get isPaused(): boolean {
     switch (this.#state) {
@@ -78,6 +89,7 @@ export class Progress {
     assert(this.#state !== 'snapshot', () => `append to ${this.id} during a snapshot`);
     if (this.#state === 'probe') {
       this.#isProbeSent = true;
+      this.#probeBytes = sizeBytes;
       return;
     }
     if (lastIndex < this.nextIndex) return;
@@ -93,7 +105,22 @@ export class Progress {
     this.#release(matchIndex);
     if (matchIndex <= this.matchIndex) return false;
     this.matchIndex = matchIndex;
+    this.stalledTicks = 0;
+    if (this.lost !== undefined && matchIndex >= this.lost.index) this.lost = undefined;
     return true;
+  }
+
+  /** Whether a rejection answers the present probe, and denies an entry that the peer has acknowledged. */
+  deniesMatch(rejectedIndex: number, retryIndex: number): boolean {
+    const answersProbe = this.#state === 'probe' && rejectedIndex === this.nextIndex - 1;
+    return answersProbe && retryIndex < this.matchIndex;
+  }
+
+  /** Forgets the peer's acks, because it was started from an older copy of its disk. */
+  forgetMatch(lost: Position): void {
+    this.lost = lost;
+    this.matchIndex = 0;
+    this.stalledTicks = 0;
   }
 
   /**
@@ -104,7 +131,7 @@ export class Progress {
   rejected(rejectedIndex: number, retryIndex: number): boolean {
     if (this.#state === 'snapshot') return false;
     if (this.#state === 'replicate') {
-      if (rejectedIndex <= this.matchIndex) return false;
+      if (rejectedIndex < this.matchIndex) return false;
       this.becomeProbe();
       return true;
     }
@@ -140,6 +167,7 @@ export class Progress {
   snapshotFinished(snapshotIndex: number): void {
     this.becomeProbe();
     this.nextIndex = Math.max(this.nextIndex, snapshotIndex + 1);
+    this.stalledTicks = 0;
     this.#isProbeSent = true;
   }
 
@@ -156,6 +184,7 @@ export class Progress {
   #enter(state: ProgressState): void {
     this.#state = state;
     this.#isProbeSent = false;
+    this.#probeBytes = 0;
     this.#inflights = [];
     this.#inflightBytes = 0;
   }

@@ -17,8 +17,9 @@ describe('a cluster under random faults', () => {
     { nodeCount: 5, changesMembers: false, wipesVoter: true },
     { nodeCount: 3, changesMembers: true, wipesVoter: false, maxPersistBytes: 80 },
     { nodeCount: 5, changesMembers: false, wipesVoter: false, maxPersistBytes: 80 },
+    { nodeCount: 5, changesMembers: true, wipesVoter: false, inquiryTicks: 10 },
   ])(
-    'stays safe and recovers: $nodeCount nodes, changes $changesMembers, wipe $wipesVoter, persist $maxPersistBytes',
+    'stays safe and recovers: $nodeCount nodes, changes $changesMembers, wipe $wipesVoter, persist $maxPersistBytes, inquiry $inquiryTicks',
     (shape) => {
       const results: RandomRunResult[] = [];
       for (let seed = 1; seed <= SEED_COUNT; seed++) {

@@ -52,7 +52,7 @@ export interface PersistToken {
  */
 export interface Ready {
   /**
-   * Set when the term or vote has changed. A new `commitIndex` is included, but never sets it
+   * Set when the term, the vote or the floor has changed. A new `commitIndex` is included, but never sets it
    * alone.
    */
   readonly hardState?: HardState;
@@ -104,6 +104,10 @@ export interface PeerStatus {
   readonly ticksSinceHeard: number;
   /** Whether the peer reports an incarnation that was not admitted. */
   readonly isIdentityRefused: boolean;
+  /** The peer lacks entries that it had acknowledged, and has not caught up again. */
+  readonly hasLostEntries: boolean;
+  /** The peer responds, stores what it is sent, and has what was committed one or two election timeouts ago. */
+  readonly isCurrent: boolean;
 }
 
 /** A consistent view of the node's state, for responses, metrics and tests. */
@@ -130,6 +134,8 @@ export interface RaftStatus {
   /** Target of a running leadership transfer; 0 if none. */
   readonly transferTarget: NodeId | 0;
   readonly isIdentityRefused: boolean;
+  /** The log ends before the floor, so the node does not campaign. */
+  readonly isBelowFloor: boolean;
   readonly membership: Membership;
   /** It differs from `membership` while a change is not committed. */
   readonly committedMembership: Membership;

@@ -2,6 +2,7 @@
 // Appends are built when a Ready is collected, so that entries proposed together are sent together.
 
 import type { Core } from './core.ts';
+import { sendPosition } from './floor.ts';
 import { HistoryConflictError } from './history-conflict.ts';
 import { isForeignDisk, refuseIdentity } from './identity.ts';
 import {
@@ -28,10 +29,7 @@ export function stepLeaderAppendReply(core: Core, message: AppendReply): void {
   const peer = recordContact(core, message);
   if (peer === undefined) return;
   const { log } = core;
-  if (message.rejected) {
-    peer.rejected(message.index, log.lastIndexUpToTerm(message.hintIndex, message.hintTerm));
-    return;
-  }
+  if (message.rejected) return stepRejection(core, peer, message);
   if (message.index > log.lastIndex) {
     const evidence = `it has committed entry ${message.index}, but this leader's log ends at ${log.lastIndex}`;
     throw new HistoryConflictError(message.from, evidence);
@@ -46,14 +44,28 @@ export function stepLeaderAppendReply(core: Core, message: AppendReply): void {
   advanceCommit(core);
 }
 
+/** A reordered rejection can look like a loss of entries. That is safe, and costs another probe. */
+function stepRejection(core: Core, peer: Progress, message: AppendReply): void {
+  const { log } = core;
+  const retryIndex = log.lastIndexUpToTerm(message.hintIndex, message.hintTerm);
+  if (peer.deniesMatch(message.index, retryIndex)) {
+    const index = Math.max(log.commitIndex, peer.matchIndex, peer.lost?.index ?? 0);
+    peer.forgetMatch(log.positionAt(index));
+    sendPosition(core, peer.id, { wantsReply: false });
+  }
+  peer.rejected(message.index, retryIndex);
+}
+
 export function stepLeaderHeartbeatReply(core: Core, message: HeartbeatReply): void {
   const peer = recordContact(core, message);
   if (peer === undefined) return;
-  leadershipOf(core).reads.confirm(message.from, message.readRound);
+  // A peer that has lost entries may also have lost its vote for a later leader.
+  if (peer.lost === undefined) leadershipOf(core).reads.confirm(message.from, message.readRound);
   releaseReads(core);
   if (!peer.isCheckDue) return;
   peer.isCheckDue = false;
   peer.allowProbe();
+  if (peer.lost !== undefined) sendPosition(core, peer.id, { wantsReply: false });
   // An append, ack or commit update may have been lost. An empty append at `nextIndex` detects
   // that.
   const { lastIndex, commitIndex } = core.log;

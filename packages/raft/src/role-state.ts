@@ -11,6 +11,7 @@ export type ElectionCause =
   | 'connection_closed'
   | 'transfer'
   | 'quorum_lost'
+  | 'cannot_commit'
   | 'disk_stalled'
   | 'no_winner';
 
@@ -36,4 +37,6 @@ export interface Leadership {
   transfer: { readonly target: NodeId; readonly startedAtTick: number } | undefined;
   /** The commit index at the last heartbeat. A learner must reach it to be promoted. */
   commitIndexAtHeartbeat: number;
+  /** The commit index at the last two multiples of the election timeout. A current peer has reached the older one. */
+  recentCommitIndexes: readonly [older: number, newer: number];
 }

@@ -1,7 +1,7 @@
 // Builds a node's RaftStatus.
 
 import type { Core } from './core.ts';
-import { hasCommittedInTerm } from './leader.ts';
+import { hasCommittedInTerm, isCurrent } from './leader.ts';
 import type { PeerStatus, RaftStatus } from './ready.ts';
 import { isPeerRefused } from './replicate.ts';
 
@@ -24,6 +24,7 @@ export function statusOf(core: Core): RaftStatus {
     uncommittedBytes: leadership?.uncommittedBytes ?? 0,
     transferTarget: leadership?.transfer?.target ?? 0,
     isIdentityRefused: core.isIdentityRefused,
+    isBelowFloor: core.isBelowFloor,
     membership: memberships.latest,
     committedMembership: memberships.committed,
     membershipIndex: memberships.latestIndex,
@@ -44,6 +45,8 @@ function peersOf(core: Core): PeerStatus[] {
       inflightBytes: peer.inflightBytes,
       ticksSinceHeard: leadership.tick - peer.heardAtTick,
       isIdentityRefused: isPeerRefused(core, peer),
+      hasLostEntries: peer.lost !== undefined,
+      isCurrent: isCurrent(core, peer),
     });
   }
   // A leader asks several times for each entry, and sorting even two peers costs more than all the rest.

@@ -11,8 +11,9 @@
 //   0       4     CRC-32 of bytes [4, 4,096)
 //   4       4     kind, four ASCII letters
 //   8       2     version, 1
-//   10      2     body length in bytes
-//   12      4     zero
+//   10      2     body length in bytes, without the extension
+//   12      2     length of the body's extension, which releases before directory version 9 skip
+//   14      2     zero
 //   16      8     sequence, one more than that of the state before; even in slot 0, odd in slot 1
 //   24      8     node id
 //   32      8     incarnation
@@ -50,6 +51,8 @@ export interface SlotFileOptions {
   /** Four ASCII letters that tell one kind of slot file from another. */
   readonly kind: string;
   readonly owner: NodeIdentity;
+  /** The bytes of a body beyond this length are its extension. Default: there is none. */
+  readonly baseBytes?: number;
 }
 
 interface SlotState {
@@ -150,7 +153,9 @@ function encodeCopy(options: SlotFileOptions, state: SlotState): Uint8Array {
   const view = viewOf(copy);
   copy.set(Buffer.from(options.kind, 'latin1'), 4);
   view.setUint16(8, SLOT_FORMAT_VERSION);
-  view.setUint16(10, state.body.byteLength);
+  const baseBytes = options.baseBytes ?? state.body.byteLength;
+  view.setUint16(10, baseBytes);
+  view.setUint16(12, state.body.byteLength - baseBytes);
   writeU64(view, 16, state.sequence);
   writeU64(view, 24, options.owner.nodeId);
   writeU64(view, 32, options.owner.incarnation);
@@ -203,7 +208,7 @@ function decodeCopy(options: SlotFileOptions, copy: Uint8Array): SlotState | und
     throw new StorageError({ code: 'NODE_MISMATCH', message, details: { path } });
   }
   const sequence = readU64(view, 16);
-  const length = view.getUint16(10);
+  const length = view.getUint16(10) + view.getUint16(12);
   if (sequence === undefined || length > SLOT_COPY_BYTES - BODY_OFFSET) {
     throw corruption(path, 'a field out of range under a valid checksum');
   }

@@ -43,6 +43,9 @@ import type { DataVersionStore, PeerVersions } from './version-gate.ts';
 
 const SHARED_STALL_TIMEOUTS = 4;
 
+/** How many election timeouts a started node waits for the positions of the other voters. */
+const INQUIRY_TIMEOUTS = 2;
+
 /** Everything that a node's broker depends on; it uses no globals. */
 export interface BrokerOptions {
   readonly nodeId: NodeId;
@@ -262,12 +265,16 @@ function ticksOf({
   electionMs,
   heartbeatMs,
   sharedStallTimeouts = SHARED_STALL_TIMEOUTS,
-}: BrokerOptions): Pick<RaftNodeOptions, 'electionTicks' | 'heartbeatTicks' | 'sharedStallTicks'> {
+}: BrokerOptions): Pick<
+  RaftNodeOptions,
+  `${'election' | 'heartbeat' | 'sharedStall' | 'inquiry'}Ticks`
+> {
   const electionTicks = Math.max(2, Math.round(electionMs / heartbeatMs));
   return {
     electionTicks,
     heartbeatTicks: 1,
     sharedStallTicks: sharedStallTimeouts * electionTicks,
+    inquiryTicks: INQUIRY_TIMEOUTS * electionTicks,
   };
 }
 

@@ -56,6 +56,13 @@ export function describeHardStateStoreContract(
       expect((await fixture.reopen()).current).toEqual(state);
     });
 
+    it('keeps a floor', async () => {
+      const state = { term: 7, votedFor: toNodeId(3), commitIndex: 41 };
+      const floor = { index: 2 ** 45 + 3, term: 2 ** 40 + 1 };
+      await fixture.store.save({ ...state, floor });
+      expect((await fixture.reopen()).current).toEqual({ ...state, floor });
+    });
+
     it('keeps its incarnation over saves and restarts', async () => {
       const { incarnation } = fixture.store;
       expect(incarnation).toBeGreaterThanOrEqual(1);

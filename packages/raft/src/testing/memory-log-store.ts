@@ -215,10 +215,15 @@ export class MemoryLogStore implements LogStore {
 
   /** The store as a restarted process finds it: what was not synced is gone. This one is closed. */
   crash(survivor: MemoryLogStore = new MemoryLogStore()): MemoryLogStore {
-    survivor.#live = copyOf(this.#durable);
-    survivor.#durable = copyOf(this.#durable);
     this.#closed = true;
-    return survivor;
+    return this.copy(survivor);
+  }
+
+  /** Fills `target` with what is durable now. */
+  copy(target: MemoryLogStore = new MemoryLogStore()): MemoryLogStore {
+    target.#live = copyOf(this.#durable);
+    target.#durable = copyOf(this.#durable);
+    return target;
   }
 
   nextCompacted(from: number, toExclusive: number): CompactedRecord | undefined {

@@ -31,6 +31,7 @@ export interface RandomRunOptions {
   readonly nodeCount: number;
   readonly stepCount: number;
   readonly maxPersistBytes?: number | undefined;
+  readonly inquiryTicks?: number | undefined;
   /** Whether voters are demoted, promoted, removed and added on the way. */
   readonly changesMembers: boolean;
   /** Whether one voter loses its disk half way, and is admitted again in the end. */
@@ -82,6 +83,7 @@ class RandomCluster {
             learners: [],
             electionTicks: 10,
             heartbeatTicks: 2,
+            inquiryTicks: options.inquiryTicks ?? 0,
             limits: {
               maxAppendBytes: 150,
               maxInflightBytes: 500,

@@ -13,7 +13,7 @@ import type { AppliedState, SimOptions } from './sim-node.ts';
 const SETTLE_ROUND_COUNT_MAX = 100;
 
 /** What a script may set for its nodes; the rest is the same everywhere. */
-export type ScriptClusterOptions = Pick<SimOptions, 'voters' | 'learners'> & {
+export type ScriptClusterOptions = Pick<SimOptions, 'voters' | 'learners' | 'inquiryTicks'> & {
   readonly limits: SimOptions['limits'];
 };
 
@@ -166,8 +166,9 @@ export class ScriptCluster {
     this.trace.push(...kept);
   }
 
-  cut({ from, to }: Link): void {
-    this.#cuts.add(`${from}->${to}`);
+  /** Loses the messages on a link from now on: all, or those of one kind. */
+  cut({ from, to }: Link, kind: Message['kind'] | '' = ''): void {
+    this.#cuts.add(`${from}->${to}${kind}`);
   }
 
   heal(): void {
@@ -194,6 +195,11 @@ export class ScriptCluster {
   /** Gives a stopped node an empty disk. */
   wipe(id: number): void {
     this.#nodes.get(id)?.wipe(id * 100 + 1);
+  }
+
+  /** Gives a stopped node the last copy of its disk. */
+  restore(id: number): void {
+    this.#nodes.get(id)?.restoreDisk();
   }
 
   /** Puts a snapshot of what `from` applied on the network. */
@@ -227,7 +233,8 @@ export class ScriptCluster {
 
   #deliverOne(message: Message): void {
     const receiver = this.#nodes.get(message.to);
-    const isCut = this.#cuts.has(`${message.from}->${message.to}`);
+    const link = `${message.from}->${message.to}`;
+    const isCut = this.#cuts.has(link) || this.#cuts.has(link + message.kind);
     if (receiver === undefined || receiver.isDown || isCut) {
       this.say(`lost ${describeMessage(message)}`);
       return;

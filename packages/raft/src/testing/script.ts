@@ -46,6 +46,7 @@ const COMMANDS = [
   'reverse',
   'pending',
   'cut',
+  'cut-appends',
   'isolate',
   'heal',
   'hold-disk',
@@ -53,6 +54,8 @@ const COMMANDS = [
   'crash',
   'restart',
   'wipe',
+  'copy',
+  'restore',
   'compact',
   'snapshot',
   'snapshot-report',
@@ -134,6 +137,8 @@ function runCommand(
       return cluster.pending();
     case 'cut':
       return args.flatMap(linksOf).forEach((link) => cluster.cut(link));
+    case 'cut-appends':
+      return args.flatMap(linksOf).forEach((link) => cluster.cut(link, 'append'));
     case 'isolate':
       return cluster.ids.flatMap((id) => linksOf(`${first}-${id}`)).forEach((l) => cluster.cut(l));
     case 'heal':
@@ -148,6 +153,10 @@ function runCommand(
       return idsOf(first).forEach((id) => cluster.restart(id));
     case 'wipe':
       return cluster.wipe(idOf(first));
+    case 'copy':
+      return idsOf(first).forEach((id) => cluster.node(id).copyDisk());
+    case 'restore':
+      return idsOf(first).forEach((id) => cluster.restore(id));
     case 'compact':
       return cluster.node(idOf(first)).compact(Number(second));
     case 'snapshot':
@@ -167,17 +176,18 @@ function runCommand(
   }
 }
 
-/** `cluster 3 learners=4 append=100 inflight=300 uncommitted=500`. */
+/** `cluster 3 learners=4 append=100 inflight=300 uncommitted=500 inquiry=20`. */
 function clusterOf([voterCount = '1', ...settings]: string[]): ScriptCluster {
   const valueOf = (name: string): string | undefined =>
     settings.find((setting) => setting.startsWith(`${name}=`))?.slice(name.length + 1);
-  const known = ['learners', 'append', 'inflight', 'uncommitted'];
+  const known = ['learners', 'append', 'inflight', 'uncommitted', 'inquiry'];
   const isKnown = settings.every((setting) => known.includes(setting.split('=')[0] ?? ''));
   assert(isKnown, () => `unknown setting in ${settings.join(' ')}`);
   const voters = Array.from({ length: Number(voterCount) }, (_, i) => toNodeId(i + 1));
   return new ScriptCluster({
     voters,
     learners: idsOf(valueOf('learners') ?? ''),
+    inquiryTicks: Number(valueOf('inquiry') ?? '0'),
     limits: {
       maxAppendBytes: Number(valueOf('append') ?? '1000'),
       maxInflightBytes: Number(valueOf('inflight') ?? '4000'),

@@ -29,6 +29,7 @@ export interface SimOptions {
   readonly learners: readonly NodeId[];
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
+  readonly inquiryTicks: number;
   readonly limits: RaftLimits;
   readonly seed: number;
 }
@@ -51,6 +52,7 @@ export class SimNode {
   persisting: Ready | undefined;
   isDown = false;
   #restartCount = 0;
+  #copy: Pick<SimNode, 'log' | 'hardState' | 'checkpoint'> | undefined;
   readonly #snapshots: WeakMap<SnapshotMeta, AppliedState>;
 
   /** @param snapshots the bytes of every snapshot under way, by its description. */
@@ -139,6 +141,20 @@ export class SimNode {
     this.log = new MemoryLogStore();
     this.hardState = new MemoryHardStateStore(incarnation);
     this.checkpoint = NOTHING_APPLIED;
+  }
+
+  /** Copies what is durable, as a volume snapshot does. */
+  copyDisk(): void {
+    const { log, hardState, checkpoint } = this;
+    this.#copy = { log: log.copy(), hardState: hardState.crash(), checkpoint };
+  }
+
+  /** Replaces the disk of a stopped node by its last copy. */
+  restoreDisk(): void {
+    assert(this.isDown && this.#copy !== undefined, () => `node ${this.id} is up, or has no copy`);
+    this.log = this.#copy.log.copy();
+    this.hardState = this.#copy.hardState.crash();
+    this.checkpoint = this.#copy.checkpoint;
   }
 
   #start(): RaftNode {

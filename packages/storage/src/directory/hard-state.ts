@@ -5,6 +5,8 @@
 //   0       8     term
 //   8       8     node voted for in that term, 0 for none
 //   16      8     commit index
+//   24      8     index of the floor; this and the next field are the extension, which is absent without a floor
+//   32      8     term of the floor
 
 import { assert } from '@queen-ts/base';
 import type { HardState, HardStateStore } from '@queen-ts/raft';
@@ -19,7 +21,8 @@ import { createSlotFile, SlotFile, type SlotHandle } from '../slot-file.ts';
 export const VOTE_FILE = 'vote';
 
 const KIND = 'VOTE';
-const BODY_BYTES = 24;
+const BASE_BYTES = 24;
+const FLOOR_BYTES = 16;
 const ZERO_STATE: HardState = { term: 0, votedFor: 0, commitIndex: 0 };
 
 /** The vote file's path and owner, and the latch that its failures trip. */
@@ -53,7 +56,7 @@ export class HardStateFile implements HardStateStore {
   /** Opens an existing vote file. Throws CORRUPTION, FORMAT_UNSUPPORTED or NODE_MISMATCH. */
   static async open(options: HardStateFileOptions): Promise<HardStateFile> {
     const { path, owner, wrap } = options;
-    const slots = await SlotFile.open({ path, kind: KIND, owner }, wrap);
+    const slots = await SlotFile.open({ path, kind: KIND, owner, baseBytes: BASE_BYTES }, wrap);
     try {
       return new HardStateFile(options, slots, decode(path, slots.body));
     } catch (error) {
@@ -119,24 +122,34 @@ function assertSuccessor(before: HardState, after: HardState): void {
 }
 
 function encode(state: HardState): Uint8Array {
-  const body = new Uint8Array(BODY_BYTES);
+  const { floor } = state;
+  const body = new Uint8Array(BASE_BYTES + (floor === undefined ? 0 : FLOOR_BYTES));
   const view = viewOf(body);
   writeU64(view, 0, state.term);
   writeU64(view, 8, state.votedFor);
   writeU64(view, 16, state.commitIndex);
+  if (floor === undefined) return body;
+  writeU64(view, 24, floor.index);
+  writeU64(view, 32, floor.term);
   return body;
 }
 
 function decode(path: string, body: Uint8Array): HardState {
-  if (body.byteLength !== BODY_BYTES) throw corruption(path, `body of ${body.byteLength} bytes`);
+  const hasFloor = body.byteLength === BASE_BYTES + FLOOR_BYTES;
+  if (!hasFloor && body.byteLength !== BASE_BYTES)
+    throw corruption(path, `body of ${body.byteLength} bytes`);
   const view = viewOf(body);
-  const term = readU64(view, 0);
-  const votedFor = readU64(view, 8);
-  const commitIndex = readU64(view, 16);
-  if (term === undefined || votedFor === undefined || commitIndex === undefined) {
-    throw corruption(path, 'a field out of range under a valid checksum');
-  }
-  return { term, votedFor: votedFor as HardState['votedFor'], commitIndex };
+  const field = (offset: number): number => {
+    const value = readU64(view, offset);
+    if (value === undefined) throw corruption(path, 'a field out of range under a valid checksum');
+    return value;
+  };
+  return {
+    term: field(0),
+    votedFor: field(8) as HardState['votedFor'],
+    commitIndex: field(16),
+    ...(hasFloor && { floor: { index: field(24), term: field(32) } }),
+  };
 }
 
 function closedError(path: string): StorageError {

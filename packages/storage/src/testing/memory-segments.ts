@@ -49,6 +49,17 @@ export class MemorySegments {
     this.#syncDirectory();
   }
 
+  /** What a power cut would leave at worst. */
+  copy(): MemorySegments {
+    const copy = new MemorySegments();
+    for (const [id, bytes] of [...this.#removed, ...this.contents])
+      if (!this.#unsynced.has(id)) copy.contents.set(id, Buffer.from(bytes));
+    copy.manifest = this.#durableManifest;
+    copy.#durableManifest = this.#durableManifest;
+    copy.capacityBytes = this.capacityBytes;
+    return copy;
+  }
+
   /** The files as one process uses them. */
   open(before: BeforeOperation = () => Promise.resolve()): SegmentFiles {
     const sync = (): Promise<void> => before('syncDirectory').then(() => this.#syncDirectory());

@@ -29,6 +29,7 @@ const TAG = {
   snapshot: 7,
   timeoutNow: 8,
   identityConflict: 9,
+  position: 10,
 } as const satisfies Record<Message['kind'], number>;
 
 const ENTRY_TYPES: readonly EntryType[] = ['command', 'noop', 'membership'];
@@ -37,6 +38,10 @@ const FLAG_PRE_VOTE = 1;
 const FLAG_TRANSFER = 2;
 const FLAG_GRANTED = 2;
 const FLAG_REJECTED = 1;
+const FLAG_WANTS_REPLY = 1;
+
+/** The first protocol version with the message `position`. */
+export const POSITION_VERSION = 9;
 
 /** Room for any head but that of a long append. */
 const HEAD_CAPACITY = 64;
@@ -139,6 +144,12 @@ function writeFields(writer: ByteWriter, message: Message): void {
       return;
     case 'identityConflict':
       return writer.varint(message.refusedIncarnation);
+    case 'position':
+      writer.u8(flag(message.wantsReply, FLAG_WANTS_REPLY));
+      writer.varint(message.floor.index);
+      writer.varint(message.floor.term);
+      writer.varint(message.last.index);
+      return writer.varint(message.last.term);
     default:
       return unreachable(message);
   }
@@ -201,9 +212,21 @@ function readFields(
       return { ...header, kind: 'timeoutNow' };
     case TAG.identityConflict:
       return { ...header, kind: 'identityConflict', refusedIncarnation: reader.varint() };
+    case TAG.position:
+      return readPosition(reader, header);
     default:
       throw new CodecError(`message tag ${tag}`);
   }
+}
+
+function readPosition(reader: ByteReader, header: MessageHeader): Message {
+  return {
+    ...header,
+    kind: 'position',
+    wantsReply: readFlags(reader, FLAG_WANTS_REPLY) !== 0,
+    floor: { index: reader.varint(), term: reader.varint() },
+    last: { index: reader.varint(), term: reader.varint() },
+  };
 }
 
 function writeAppend(writer: ByteWriter, message: AppendMessage): void {

@@ -19,7 +19,7 @@ import type { FramedSocket, SocketEnd } from '../frames/framed-socket.ts';
 import type { Hello } from '../handshake/handshake-codec.ts';
 import type { LocalIdentity } from '../handshake/handshake.ts';
 import { InboundConnection } from './inbound-connection.ts';
-import { encodeMessage, splitAppend } from '../codecs/message-codec.ts';
+import { encodeMessage, POSITION_VERSION, splitAppend } from '../codecs/message-codec.ts';
 import { NameResolver } from './name-resolver.ts';
 import type { HostLookup } from './name-resolver.ts';
 import type { OutboundLinkParts } from './outbound-link.ts';
@@ -201,8 +201,15 @@ export class TcpTransport implements Transport {
     const seen: Required<OutgoingMessage>[] = [];
     for (const message of messages) {
       if (channelOf(message) === 'bulk') this.#sendBulk(message, seen);
-      else this.#peers.get(message.to)?.control.push(encodeMessage(message));
+      else this.#sendControl(message);
     }
+  }
+
+  /** A position is sent again until it is answered, so it need not wait for a connection and its version. */
+  #sendControl(message: Message): void {
+    const link = this.#peers.get(message.to)?.control;
+    if (message.kind === 'position' && (link?.version ?? 0) < POSITION_VERSION) return;
+    link?.push(encodeMessage(message));
   }
 
   async request(

@@ -4,7 +4,15 @@ import { FORMAT_LIMITS } from '../transport-limits.ts';
 import { fixed, POSITIVE, recordOf, U32, UINT } from '@queen-ts/base/testing/generators';
 import type { KindsOf } from '@queen-ts/base/testing/generators';
 import { membershipOf, toNodeId } from '@queen-ts/raft';
-import type { AppendMessage, Entry, Member, Message, NodeId, SnapshotMeta } from '@queen-ts/raft';
+import type {
+  AppendMessage,
+  Entry,
+  Member,
+  Message,
+  NodeId,
+  Position,
+  SnapshotMeta,
+} from '@queen-ts/raft';
 import * as fc from 'fast-check';
 
 /** The connection that the messages belong to. */
@@ -54,6 +62,8 @@ const SNAPSHOT = recordOf<SnapshotMeta>({
   membership: fc.uniqueArray(MEMBER, { selector: ({ id }) => id, maxLength: 8 }).map(membershipOf),
 });
 
+const POSITION = recordOf<Position>({ index: UINT, term: UINT });
+
 const MESSAGES: KindsOf<Message> = {
   append: recordOf(
     {
@@ -101,6 +111,13 @@ const MESSAGES: KindsOf<Message> = {
     ...HEADER,
     ...fixed({ kind: 'identityConflict' }),
     refusedIncarnation: UINT,
+  }),
+  position: recordOf({
+    ...HEADER,
+    ...fixed({ kind: 'position' }),
+    floor: POSITION,
+    last: POSITION,
+    wantsReply: BOOLEAN,
   }),
 };
 
