@@ -25,6 +25,7 @@ const MODELS =
 export const PARTS: readonly Part[] = [
   tool('simulator', 6, 'sim --seeds 200 --base'),
   tool('flows', 2, 'sim --profile flows --seeds 40 --base'),
+  tool('restores', 1, 'sim --profile restores --seeds 60 --base'),
   tests('models', 4, ['test:long', ...MODELS], { QUEEN_TEST_CASES_PERCENT: '20' }),
   tool('chaos', 4, 'chaos --minutes 3 --seed'),
   tool('routes', 2, 'fuzz:routes --requests 20000 --seed'),

@@ -36,6 +36,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'keys-sent-once': [11, 'repeats no ephemeral message'],
   'no-transfer-ids': [1, 'repeats no ephemeral message'],
   'receipts-ignored': [1, 'repeats no ephemeral message'],
+  'floor-not-persisted': [2, 'leader completeness'],
   'forget-dedup': [20296, 'I2 offsets without gap or repeat, one value each'],
   'forget-dedup-in-checkpoint': [20296, 'I2 offsets without gap or repeat, one value each'],
   'forget-dedup-in-snapshot': [942, 'I2 offsets without gap or repeat, one value each'],
@@ -87,7 +88,9 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'swallow-write-error': [11, 'I1 nothing acknowledged is lost'],
   'totals-count-blocks': [20291, 'totals equal a full count'],
   'truncate-always': [351, 'I1 nothing acknowledged is lost'],
+  'trust-old-acks': [14, 'liveness'],
   'trust-wall-clock': [20300, "the log's time keeps pace"],
+  'vote-below-floor': [1, 'leader completeness'],
   'vote-not-persisted': [20272, 'election safety'],
 };
 
@@ -97,6 +100,7 @@ it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
     mutant.profile === 'conversion' ||
       mutant.profile === 'sites' ||
       mutant.profile === 'flows' ||
+      mutant.profile === 'restores' ||
       mutant.profile === 'ephemeral' ||
       mutant.profile === 'neighbours'
       ? mutant.profile

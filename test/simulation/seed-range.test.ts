@@ -15,6 +15,7 @@ import {
   JOB_SEEDS,
   MUTANT_SEEDS,
   RANGES,
+  RESTORE_SEEDS,
   seedRange,
   SHORT_SEEDS,
   SITE_SEEDS,
@@ -111,6 +112,12 @@ it('clusters make progress beside a killed, paused or slow member @slow', async 
   const seeds = Array.from({ length: 16 }, (_, i) => i + 1);
   const total = await runSeeds(seeds, 'degraded');
   expect(total('lastingFaultSurvived')).toBe(seeds.length);
+});
+
+it('members that are started from older disks cost no committed entry @slow', async () => {
+  const total = await runSeeds([...RESTORE_SEEDS, ...range(RANGES.restores)], 'restores');
+  const expected = ['diskRestored', 'leaderLostAfterRestore', 'snapshotInstalled'];
+  expect(expected.filter((name) => total(name) === 0)).toEqual([]);
 });
 
 it('reading queues and a filtered group violate nothing @slow', async () => {

@@ -43,6 +43,9 @@ export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
 /** Runs of the profile `flows`. In seed 25, a job in pop mode is suspended after the year 2112. */
 export const FLOW_SEEDS = [1, 3, 25];
 
+/** Runs of the profile `restores`. Release 0.7.0 loses committed entries in the first two. */
+export const RESTORE_SEEDS = [1, 2, 4, 14];
+
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = {
   current: 500,
@@ -52,6 +55,7 @@ export const RANGES = {
   upgrade: 100,
   ephemeral: 200,
   flows: 30,
+  restores: 100,
 } as const;
 
 /** Consecutive seeds. */
@@ -69,6 +73,7 @@ export function ciSeeds(profile: keyof typeof RANGES): number[] {
     upgrade: UPGRADE_SEEDS,
     ephemeral: EPHEMERAL_SEEDS,
     flows: FLOW_SEEDS,
+    restores: RESTORE_SEEDS,
   }[profile];
   return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
 }

@@ -24,6 +24,8 @@ function detailsOf(message: Message): string {
     case 'heartbeat':
     case 'heartbeatReply':
       return `round ${message.readRound}`;
+    case 'position':
+      return `floor ${message.floor.index}/t${message.floor.term}`;
     default:
       return '';
   }

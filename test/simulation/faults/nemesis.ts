@@ -2,6 +2,7 @@
 // back after a while. At most one node is ever lost for good.
 
 import { unreachable } from '@queen-ts/base';
+import { OldDisks } from './old-disks.ts';
 import { Operator } from './operator.ts';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { SimNode } from '../nodes/sim-node.ts';
@@ -15,6 +16,7 @@ export class Nemesis {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #operator: Operator;
+  readonly #oldDisks: OldDisks | undefined;
   #hasLostNode = false;
   #isOver = false;
 
@@ -26,6 +28,7 @@ export class Nemesis {
     const mayLose = kinds.includes('wipe') || kinds.includes('bitFlip');
     const mayLoseDisk = (): boolean => mayLose && !this.#hasLostNode && !this.#isOver;
     this.#operator = new Operator(cluster, cluster.world.dice(4), mayLoseDisk);
+    if (cluster.world.profile.restoresDisks) this.#oldDisks = new OldDisks(cluster);
   }
 
   /** Starts the faults. */
@@ -33,11 +36,13 @@ export class Nemesis {
     this.#world.isPeaceful = false;
     this.#scheduleNext();
     this.#scheduleDamage(this.#world.dice(5));
+    this.#oldDisks?.start();
   }
 
   /** Ends all faults: links mended, disks good, every node that can run runs. */
   heal(): void {
     this.#isOver = true;
+    this.#oldDisks?.stop();
     this.#world.isPeaceful = true;
     this.#world.trace.add(() => 'all faults end');
     this.#cluster.network.shape(() => false);
@@ -61,6 +66,7 @@ export class Nemesis {
     const delayUs = this.#dice.between(1, 2 * faultEveryUs);
     this.#world.time.after(delayUs, 'fault', 0, () => {
       if (this.#isOver) return;
+      if (this.#oldDisks?.isRestoring === true) return this.#scheduleNext();
       const kind = this.#dice.weighted(this.#world.profile.faultWeights);
       this.#world.count(kind);
       this.#inject(kind);

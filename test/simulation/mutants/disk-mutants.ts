@@ -15,6 +15,12 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     disk: { forgetsVotes: true },
   },
   {
+    name: 'floor-not-persisted',
+    what: 'a restored node forgets at its next start which entries it has lost',
+    disk: { forgetsFloor: true },
+    profile: 'restores',
+  },
+  {
     name: 'skip-chain-check',
     what: 'the store reads damaged records as if they were whole',
     disk: { acceptsDamage: true },

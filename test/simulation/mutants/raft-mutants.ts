@@ -1,6 +1,6 @@
 // Planted bugs of the consensus core.
 
-import { Core, MembershipHistory, RaftLog, RaftNode, votersOf } from '@queen-ts/raft';
+import { Core, MembershipHistory, Progress, RaftLog, RaftNode, votersOf } from '@queen-ts/raft';
 import type { Entry, PersistToken, Ready, ReadState } from '@queen-ts/raft';
 import type { Mutant } from './mutant.ts';
 import { replaceGetter, replaceMethod } from './mutant.ts';
@@ -167,6 +167,20 @@ const overlappingChanges: Mutant = {
   },
 };
 
+const trustOldAcks: Mutant = {
+  name: 'trust-old-acks',
+  what: 'the leader takes the rejections of a restored follower for stale ones',
+  profile: 'restores',
+  install: () => replaceMethod(Progress.prototype, 'deniesMatch', () => () => false),
+};
+
+const voteBelowFloor: Mutant = {
+  name: 'vote-below-floor',
+  what: 'a restored node votes by what is left of its log',
+  profile: 'restores',
+  install: () => replaceMethod(Core.prototype, 'raiseFloor', () => () => {}),
+};
+
 /** Planted bugs of the core. */
 export const RAFT_MUTANTS: readonly Mutant[] = [
   countSelfEarly,
@@ -176,4 +190,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   skipReadBarrier,
   applyOutOfOrder,
   overlappingChanges,
+  trustOldAcks,
+  voteBelowFloor,
 ];

@@ -6,6 +6,8 @@ export interface DiskBugs {
   readonly acknowledgesEarly: boolean;
   /** The vote is not part of what a save makes durable. */
   readonly forgetsVotes: boolean;
+  /** The floor is not part of what a save makes durable. */
+  readonly forgetsFloor: boolean;
   /** Damaged records are read as if they were whole. */
   readonly acceptsDamage: boolean;
   /** A failed write is reported as a success. */
@@ -24,6 +26,7 @@ export interface DiskBugs {
 export const NO_DISK_BUGS: DiskBugs = {
   acknowledgesEarly: false,
   forgetsVotes: false,
+  forgetsFloor: false,
   acceptsDamage: false,
   swallowsErrors: false,
   trustsTail: false,

@@ -50,6 +50,23 @@ export class DiskImage {
     return false;
   }
 
+  /** A copy of an image without damage. */
+  copy(): DiskImage {
+    const copy = new DiskImage();
+    for (const [index, record] of this.records) copy.records.set(index, { ...record });
+    const { startIndex, startTerm, lastIndex, droppedIndex } = this;
+    const segments = this.segments.copy();
+    return Object.assign(copy, {
+      checkpoints: this.checkpoints.map((checkpoint) => ({ ...checkpoint })),
+      startIndex,
+      startTerm,
+      lastIndex,
+      droppedIndex,
+      segments,
+      segmentDamage: new SegmentDamage(segments),
+    });
+  }
+
   /** Appends consecutive records; they replace what lies at and after the first one's index. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];

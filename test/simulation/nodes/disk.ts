@@ -53,7 +53,7 @@ export class SimDisk {
   readonly #dice: Dice;
   readonly #onAppended: (entries: readonly Entry[]) => void;
   readonly #onCheckpoint: (meta: CheckpointMeta) => void;
-  readonly #image = new DiskImage();
+  #image = new DiskImage();
   #hardState = ZERO_STATE;
   #pending: PendingWrite[] = [];
   #busyUntilUs = 0;
@@ -135,6 +135,13 @@ export class SimDisk {
   get hardState(): HardState {
     if (!this.bugs.trustsTail) return this.#hardState;
     return { ...this.#hardState, commitIndex: this.lastIndex };
+  }
+
+  /** Takes over what is durable on another disk, as a volume snapshot does. */
+  copyFrom(source: SimDisk): void {
+    this.#image = source.#image.copy();
+    this.#hardState = source.#hardState;
+    this.dataVersion = source.dataVersion;
   }
 
   /** The durable entry at `index` as it was written, damaged or not. */
@@ -252,7 +259,9 @@ export class SimDisk {
   /** Makes the hard state durable. */
   save(user: DiskUser, state: HardState): Promise<void> {
     return this.#write(user, 'save', () => {
-      this.#hardState = this.bugs.forgetsVotes ? { ...state, votedFor: 0 } : state;
+      const { floor: _, ...withoutFloor } = state;
+      const saved = this.bugs.forgetsFloor ? withoutFloor : state;
+      this.#hardState = this.bugs.forgetsVotes ? { ...saved, votedFor: 0 } : saved;
     });
   }
 

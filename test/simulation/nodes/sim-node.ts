@@ -41,7 +41,7 @@ export class SimNode implements ProcessHost {
   readonly #bugs: DiskBugs;
   readonly #skewUs: number;
   #generation = 0;
-  /** Disks that were lost, oldest first. */
+  /** Disks that were lost or replaced by a copy, oldest first. */
   readonly formerDisks: SimDisk[] = [];
 
   constructor(options: {
@@ -111,6 +111,20 @@ export class SimNode implements ProcessHost {
     this.isLost = true;
   }
 
+  /** A copy of what is durable now. */
+  copyDisk(): SimDisk {
+    const copy = this.#newDisk(this.disk.incarnation);
+    copy.copyFrom(this.disk);
+    return copy;
+  }
+
+  /** Kills the process and replaces the disk by one of its copies. */
+  restore(copy: SimDisk): void {
+    this.crash('its disk is restored');
+    this.formerDisks.push(this.disk);
+    this.disk = copy;
+  }
+
   send(process: Process, messages: readonly Message[]): void {
     if (!process.isAlive) return;
     for (const message of messages) this.#watch.sent(process, message);
@@ -155,13 +169,14 @@ export class SimNode implements ProcessHost {
     });
   }
 
-  #newDisk(): SimDisk {
+  #newDisk(
+    incarnation = (this.world.source ? 100 : 0) +
+      1000 * (this.#bugs.keepsIdentity ? 1 : this.disks.length) +
+      this.id,
+  ): SimDisk {
     return new SimDisk({
       nodeId: this.id,
-      incarnation:
-        (this.world.source ? 100 : 0) +
-        1000 * (this.#bugs.keepsIdentity ? 1 : this.disks.length) +
-        this.id,
+      incarnation,
       bugs: this.#bugs,
       world: this.world,
       dice: this.#dice,

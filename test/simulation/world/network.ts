@@ -11,7 +11,12 @@ const NODE_IDS_MAX = 16;
 interface Link {
   readonly from: number;
   readonly to: number;
+  /** Absent for a call. */
+  readonly kind?: Message['kind'];
 }
+
+/** What a cut link loses. The bulk connection carries appends and calls. */
+const CUTS = { nothing: 0, everything: 1, bulk: 2 } as const;
 
 /** Carries messages. */
 export class Network {
@@ -29,10 +34,10 @@ export class Network {
   }
 
   /** Cuts the links for which `isCut` holds and mends all others. */
-  shape(isCut: (from: number, to: number) => boolean): void {
+  shape(isCut: (from: number, to: number) => boolean, cut: keyof typeof CUTS = 'everything'): void {
     for (let from = 0; from < NODE_IDS_MAX; from += 1) {
       for (let to = 0; to < NODE_IDS_MAX; to += 1) {
-        this.#cuts[from * NODE_IDS_MAX + to] = isCut(from, to) ? 1 : 0;
+        this.#cuts[from * NODE_IDS_MAX + to] = isCut(from, to) ? CUTS[cut] : CUTS.nothing;
       }
     }
   }
@@ -74,7 +79,8 @@ export class Network {
     return travelUs + this.#dice.below(stragglerUs);
   }
 
-  #isCut({ from, to }: Link): boolean {
-    return this.#cuts[from * NODE_IDS_MAX + to] === 1;
+  #isCut({ from, to, kind = 'append' }: Link): boolean {
+    const cut = this.#cuts[from * NODE_IDS_MAX + to];
+    return cut === CUTS.everything || (cut === CUTS.bulk && kind === 'append');
   }
 }

@@ -145,6 +145,8 @@ export interface Profile {
   readonly foundsInPeace: boolean;
   /** Whether the peers of a process that ends are told so. */
   readonly closesConnections?: boolean;
+  /** Whether members are started from older copies of their disks. */
+  readonly restoresDisks?: boolean;
   readonly lastingFault?: {
     readonly kind: 'killed' | 'paused' | 'slowDisk' | 'hungDisk';
     readonly isOnLeader: boolean;

@@ -34,6 +34,7 @@ export const PROFILES = {
   neighbours,
   plainSites,
   recorded,
+  restores,
   routes,
   sites,
   upgrade,
@@ -91,6 +92,45 @@ function degraded(seed: number): Profile {
     foundsInPeace: true,
     closesConnections: true,
     lastingFault: { kind, isOnLeader: seed % 16 < 12 },
+  };
+}
+
+/** Members are started from older copies of their disks, between faults that damage no disk. */
+function restores(seed: number): Profile {
+  const profile = usual(seed, { mixed: false });
+  const electionMs = 10 * profile.heartbeatMs;
+  const electionUs = electionMs * 1000;
+  const { latencyUs, jitterUs } = profile.network;
+  return {
+    ...profile,
+    nodes: seed % 4 === 0 ? 5 : 3,
+    spares: 0,
+    electionMs,
+    foundsInPeace: true,
+    closesConnections: seed % 2 === 1,
+    restoresDisks: true,
+    features: {},
+    workload: { ...profile.workload, clients: 2, readers: 1, thinkUs: electionUs / 4 },
+    // A transport delivers nothing of a process after a message of its successor.
+    network: {
+      ...profile.network,
+      latencyUs: Math.min(latencyUs, electionUs / 100),
+      jitterUs: Math.min(jitterUs, electionUs / 100),
+      stragglerRate: 0,
+    },
+    disk: { syncUs: electionUs / 200, jitterUs: electionUs / 200, crashRate: 0.002 },
+    store: { ...profile.store, startAtUs: 0, damageEveryUs: undefined },
+    faultWeights: [
+      ['crash', 2],
+      ['crashLeader', 1],
+      ['powerCut', 1],
+      ['isolate', 2],
+      ['ring', 1],
+      ['transfer', 1],
+    ],
+    faultEveryUs: 4 * electionUs,
+    safetyUs: 60 * electionUs,
+    restartUsMax: electionUs / 2,
   };
 }
 
