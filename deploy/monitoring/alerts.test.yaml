@@ -10,6 +10,16 @@ tests:
         values: 1x70
       - series: 'queen_raft_is_leader{job="queen", instance="b"}'
         values: 0x70
+      - series: 'queen_raft_can_commit{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_can_commit{job="queen", instance="b"}'
+        values: 0x70
+      - series: 'queen_raft_voters{job="queen", instance="a"}'
+        values: 4x70
+      - series: 'queen_raft_tolerated_failures{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_tolerated_failures{job="queen", instance="b"}'
+        values: 0x70
       - series: 'up{job="queen", instance="a"}'
         values: 1x70
       - series: 'queen_cluster_member_supported_version{job="queen", instance="a", node="1"}'
@@ -107,6 +117,25 @@ tests:
           - { labels: '{alertname="QueenBackupBehind"}', value: 1 }
           - { labels: '{alertname="QueenSegmentDamaged"}', value: 1 }
           - { labels: '{alertname="QueenEphemeralMessagesLost"}', value: 1 }
+  - name: a leader without a majority that has its log
+    interval: 1m
+    input_series:
+      - series: 'up{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_is_leader{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_can_commit{job="queen", instance="a"}'
+        values: 0x70
+      - series: 'queen_raft_voters{job="queen", instance="a"}'
+        values: 3x70
+      - series: 'queen_raft_tolerated_failures{job="queen", instance="a"}'
+        values: 0x70
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QueenCannotCommit"}', value: 1 }
+          - { labels: '{alertname="QueenToleranceReduced"}', value: 1 }
   - name: resources of a node
     interval: 1m
     input_series:

@@ -15,6 +15,8 @@ export {
   isDiskFilling,
   isDiskFull,
   isMemberUp,
+  brokenLinkText,
+  MEMBER_PROBLEMS,
   isReplicationLagging,
   isShortOfFiles,
   isStandby,

@@ -59,6 +59,8 @@ export function describeReady(ready: Ready): string[] {
   if (committed.length > 0) lines.push(`committed ${committed.map(describeEntry).join(', ')}`);
   for (const { contextId, index } of readStates) lines.push(`read ${contextId} at ${index}`);
   for (const { to, minIndex } of snapshotsToSend) lines.push(`snapshot to ${to} from ${minIndex}`);
+  for (const { id, foundIndex, acknowledgedIndex } of ready.restoredPeers)
+    lines.push(`peer ${id} has ${foundIndex} of ${acknowledgedIndex}`);
   lines.push(...ready.messages.map((message) => `send ${describeMessage(message)}`));
   for (const message of ready.messagesAfterPersist) lines.push(`hold ${describeMessage(message)}`);
   return lines;
@@ -72,7 +74,7 @@ export function describeStatus(status: RaftStatus): string[] {
     ...(status.transferTarget === 0 ? [] : [`transfer=${status.transferTarget}`]),
     ...(status.uncommittedBytes === 0 ? [] : [`uncommitted=${status.uncommittedBytes}`]),
     ...(status.isIdentityRefused ? ['identityRefused'] : []),
-    ...(status.isBelowFloor ? ['belowFloor'] : []),
+    ...(status.floorIndex === 0 ? [] : [`floor=${status.floorIndex}`]),
   ];
   const log = `log=${firstIndex}..${lastIndex} persisted=${status.persistedIndex}`;
   const progress = `commit=${commitIndex} applied=${appliedIndex}`;

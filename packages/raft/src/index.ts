@@ -11,7 +11,6 @@ export type {
 } from './checkpoints.ts';
 export { Core } from './core.ts';
 export { HistoryConflictError } from './history-conflict.ts';
-export { Inquiry } from './inquiry.ts';
 export { RaftLog } from './log.ts';
 export { decodeMembership, encodeMembership } from './membership-codec.ts';
 export {
@@ -50,11 +49,13 @@ export type {
 } from './ports.ts';
 export type { Position } from './position.ts';
 export { Progress } from './progress.ts';
+export { majorityOf } from './quorum.ts';
 export type {
   PersistToken,
   RaftStatus,
   ReadState,
   Ready,
+  RestoredPeer,
   SnapshotRequest,
   SoftState,
 } from './ready.ts';

@@ -37,6 +37,7 @@ describe('the protocol between core and driver', () => {
       messagesAfterPersist: [],
       committed: [],
       readStates: [],
+      restoredPeers: [],
       snapshotsToSend: [],
     });
   });

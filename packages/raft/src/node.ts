@@ -212,6 +212,7 @@ export class RaftNode {
       committed,
       readStates: outbox.takeReadStates(),
       snapshotsToSend: outbox.takeSnapshotRequests(),
+      restoredPeers: outbox.takeRestoredPeers(),
       ...persist,
       ...this.#takeSoftState(),
     };

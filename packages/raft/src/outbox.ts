@@ -2,7 +2,7 @@
 // that batch's writes are durable.
 
 import type { AppendReply, Message } from './messages.ts';
-import type { ReadState, SnapshotRequest } from './ready.ts';
+import type { ReadState, RestoredPeer, SnapshotRequest } from './ready.ts';
 
 /**
  * The most messages that may wait for a persist. While the disk is stalled, further messages are
@@ -20,6 +20,7 @@ export class Outbox {
   #messagesAfterPersist: Message[] = [];
   #readStates: ReadState[] = [];
   #snapshotRequests: SnapshotRequest[] = [];
+  readonly #restoredPeers: RestoredPeer[] = [];
 
   /** @param durableTerm the term read from disk. */
   constructor(durableTerm: number) {
@@ -51,6 +52,11 @@ export class Outbox {
 
   addSnapshotRequest(request: SnapshotRequest): void {
     this.#snapshotRequests.push(request);
+  }
+
+  /** It is reported with the next batch, which has a message for that peer. */
+  addRestoredPeer(peer: RestoredPeer): void {
+    this.#restoredPeers.push(peer);
   }
 
   get hasMessages(): boolean {
@@ -88,6 +94,10 @@ export class Outbox {
     const taken = this.#readStates;
     this.#readStates = [];
     return taken;
+  }
+
+  takeRestoredPeers(): RestoredPeer[] {
+    return this.#restoredPeers.splice(0);
   }
 
   takeSnapshotRequests(): SnapshotRequest[] {

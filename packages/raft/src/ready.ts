@@ -82,6 +82,16 @@ export interface Ready {
   /** Peers that need a snapshot of at least `minIndex`; report each with `reportSnapshot`. */
   readonly snapshotsToSend: readonly SnapshotRequest[];
   readonly softState?: SoftState;
+  /** Peers that were just found out, for the operator's information. */
+  readonly restoredPeers: readonly RestoredPeer[];
+}
+
+/** A peer that lacks entries which it had acknowledged. */
+export interface RestoredPeer {
+  readonly id: NodeId;
+  readonly acknowledgedIndex: number;
+  /** Its log matches the leader's at most up to here. */
+  readonly foundIndex: number;
 }
 
 /** The peer lacks entries that this node's log no longer retains. */
@@ -134,8 +144,8 @@ export interface RaftStatus {
   /** Target of a running leadership transfer; 0 if none. */
   readonly transferTarget: NodeId | 0;
   readonly isIdentityRefused: boolean;
-  /** The log ends before the floor, so the node does not campaign. */
-  readonly isBelowFloor: boolean;
+  /** The index of the floor while the log ends before it, so that the node does not campaign; otherwise 0. */
+  readonly floorIndex: number;
   readonly membership: Membership;
   /** It differs from `membership` while a change is not committed. */
   readonly committedMembership: Membership;

@@ -49,9 +49,11 @@ function stepRejection(core: Core, peer: Progress, message: AppendReply): void {
   const { log } = core;
   const retryIndex = log.lastIndexUpToTerm(message.hintIndex, message.hintTerm);
   if (peer.deniesMatch(message.index, retryIndex)) {
-    const index = Math.max(log.commitIndex, peer.matchIndex, peer.lost?.index ?? 0);
+    const { id, matchIndex } = peer;
+    core.outbox.addRestoredPeer({ id, acknowledgedIndex: matchIndex, foundIndex: retryIndex });
+    const index = Math.max(log.commitIndex, matchIndex, peer.lost?.index ?? 0);
     peer.forgetMatch(log.positionAt(index));
-    sendPosition(core, peer.id, { wantsReply: false });
+    sendPosition(core, id, { wantsReply: false });
   }
   peer.rejected(message.index, retryIndex);
 }

@@ -24,7 +24,7 @@ export function statusOf(core: Core): RaftStatus {
     uncommittedBytes: leadership?.uncommittedBytes ?? 0,
     transferTarget: leadership?.transfer?.target ?? 0,
     isIdentityRefused: core.isIdentityRefused,
-    isBelowFloor: core.isBelowFloor,
+    floorIndex: core.isBelowFloor ? core.floor.index : 0,
     membership: memberships.latest,
     committedMembership: memberships.committed,
     membershipIndex: memberships.latestIndex,

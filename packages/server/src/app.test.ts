@@ -46,8 +46,14 @@ describe('GET /health', () => {
     expect((await app.request('/health/live')).status).toBe(200);
   });
 
+  const BEHIND = { nodeId: 2, role: 'voter', isCurrent: false, isConnected: true };
+  const UNCONNECTED = { ...BEHIND, isCurrent: true, isConnected: false };
+
   test.each([
     ['quorum_lost', { quorumAgeMs: 5001 }, {}],
+    ['cannot_commit', { members: [...loneNodeView().members, BEHIND] }, {}],
+    ['cannot_commit', { members: [...loneNodeView().members, UNCONNECTED] }, {}],
+    ['catching_up', { floorIndex: 20 }, {}],
     ['identity_refused', { isIdentityRefused: true }, {}],
     ['leader_unreachable', { isLeaderReachable: false }, {}],
     ['apply_lag', {}, { commitIndex: 1011 }],

@@ -14,6 +14,10 @@ const SOUND = {
   exposure: { address: '0.0.0.0', authenticated: true, open: false },
 };
 
+const DOWN = { reachable: false, problem: 'unreachable' };
+const LOST = { identityRefused: true, problem: 'identity_refused' };
+const NO_LEADER = { leaderId: 0, quorum: { canCommit: false } };
+
 const troubles = (rows) =>
   rows.filter(({ status }) => status !== 'ok').map((it) => `${it.check} ${it.status}`);
 
@@ -27,7 +31,8 @@ async function start() {
       nodeId: i + 1,
       ...it,
     }));
-    const body = { ...real, members, ...cluster };
+    const quorum = { ...real.quorum, toleratedFailures: 1, ...cluster.quorum };
+    const body = { ...real, members, ...cluster, quorum };
     return {
       fetch: (url, init) =>
         url.endsWith('/status/members') ? Response.json(body) : cli.forward(url, init),
@@ -40,7 +45,9 @@ test('each fault of a member is found, and only that', async () => {
   const { run, hostWith } = await start();
   for (const [third, expected, code] of [
     [{}, [], 0],
-    [{ reachable: false }, ['quorum warn'], 0],
+    [DOWN, ['quorum warn'], 0],
+    [{ problem: 'restored' }, ['quorum warn'], 0],
+    [{ problem: 'behind' }, ['quorum warn'], 0],
     [{ zoneData: '2025c' }, ['timezones warn'], 0],
     [{ zoneData: '2099a' }, ['timezones warn'], 0],
     [{ numbersUsed: { partition: 0.6 } }, ['counters warn'], 0],
@@ -57,7 +64,7 @@ test('each fault of a member is found, and only that', async () => {
     const result = await run('doctor -o json', hostWith(third));
     expect([troubles(JSON.parse(result.out)), result.code]).toEqual([expected, code]);
   }
-  expect((await run('doctor --strict', hostWith({ reachable: false }))).code).toBe(2);
+  expect((await run('doctor --strict', hostWith(DOWN))).code).toBe(2);
 });
 
 test('names only the full disk, although every member reports that pushes are refused', async () => {
@@ -112,33 +119,80 @@ test('a compacted topic whose retention.ms has set its retention is found', asyn
 test('without a leader, status and doctor still report, and exit with 2', async () => {
   const { run, hostWith } = await start();
   for (const line of ['cluster status', 'doctor']) {
-    const { code, out } = await run(line, hostWith({}, { leaderId: 0 }));
+    const { code, out } = await run(line, hostWith({}, NO_LEADER));
     expect([code, out]).toEqual([2, expect.stringContaining('no leader')]);
   }
 });
 
 test('a voter that has lost its data is not counted, and the advice fits how many have', async () => {
   const { run, hostWith } = await start();
-  const lost = { identityRefused: true };
   const quorumOf = async (host) => JSON.parse((await run('doctor -o json', host)).out)[0];
-  expect(await quorumOf(hostWith(lost))).toMatchObject({
+  expect(await quorumOf(hostWith(LOST, { quorum: { toleratedFailures: 0 } }))).toMatchObject({
     status: 'warn',
     detail: '2 of 3 voters up, tolerates 0 failures; node 3 without its data',
     fix: expect.stringContaining('`queen-ts cluster replace 3`'),
   });
-  expect((await run('cluster status', hostWith(lost))).out).toMatch(/^3 .* identity_refused$/m);
-  const members = [{}, lost, lost].map((it, i) => ({ ...SOUND, nodeId: i + 1, ...it }));
-  expect(await quorumOf(hostWith({}, { members, leaderId: 0 }))).toMatchObject({
+  expect((await run('cluster status', hostWith(LOST))).out).toMatch(/^3 .* identity_refused$/m);
+  const members = [{}, LOST, LOST].map((it, i) => ({ ...SOUND, nodeId: i + 1, ...it }));
+  const quorum = { canCommit: false, needsRecovery: true };
+  expect(await quorumOf(hostWith({}, { members, leaderId: 0, quorum }))).toMatchObject({
     status: 'fail',
     detail: 'no leader, 1 of 3 voters up; node 2, 3 without their data',
     fix: expect.stringMatching(/^Too few .*`queen-ts recover`/),
   });
-  expect((await quorumOf(hostWith({}, { leaderId: 0 }))).fix).toMatch(/^Start .*queen-ts recover/);
+});
+
+test('a node that reaches nobody says that it may be cut off, and advises no recovery', async () => {
+  const { run, hostWith } = await start();
+  const members = [{ local: true }, DOWN, DOWN].map((it, i) => ({
+    ...SOUND,
+    nodeId: i + 1,
+    ...it,
+  }));
+  const { out, code } = await run('doctor', hostWith({}, { ...NO_LEADER, members }));
+  expect([code, out]).toEqual([2, expect.stringContaining('this node may be cut off')]);
+  expect(out).not.toContain('recover');
+});
+
+test('a leader that cannot commit fails both commands, and no queue is asked for', async () => {
+  const { run, hostWith } = await start();
+  const host = hostWith({ problem: 'restored' }, { quorum: { canCommit: false } });
+  const fetch = (url, init) =>
+    url.endsWith('/members') ? host.fetch(url, init) : expect.fail(url);
+  for (const line of ['cluster status', 'doctor']) {
+    const { code, out } = await run(line, { fetch });
+    expect([code, out]).toEqual([2, expect.stringContaining('the leader cannot commit')]);
+  }
+});
+
+test('the findings of the members are printed before a queue is asked for', async () => {
+  const { run, hostWith } = await start();
+  const host = hostWith({});
+  let printed = '';
+  let printedFirst;
+  await run('doctor', {
+    writeOut: (text) => (printed += text),
+    fetch: (url, init) => {
+      if (!url.endsWith('/members')) printedFirst ??= printed;
+      return host.fetch(url, init);
+    },
+  });
+  expect(printedFirst).toMatch(/quorum +ok[^]*standby/);
+});
+
+test('a broker that does not report its quorum is not judged by a count of members', async () => {
+  const { run, hostWith, queen } = await start();
+  const host = hostWith({});
+  const older = { ...(await queen.admin.getMembers()), quorum: undefined };
+  const fetch = (url, init) =>
+    url.endsWith('/members') ? Response.json(older) : host.fetch(url, init);
+  const { code, out } = await run('cluster status', { fetch });
+  expect([code, out]).toEqual([0, expect.stringContaining('older than the command line')]);
 });
 
 test('doctor skips the queues when it asks a member that has lost its data', async () => {
   const { json, hostWith } = await start();
-  const members = [{}, {}, { local: true, identityRefused: true }].map((it, i) => ({
+  const members = [{}, {}, { local: true, ...LOST }].map((it, i) => ({
     ...SOUND,
     nodeId: i + 1,
     ...it,

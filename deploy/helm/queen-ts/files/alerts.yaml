@@ -44,6 +44,25 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has no leader'
           runbook: docs/operating/runbook.md#queennoleader
+      - alert: QueenCannotCommit
+        expr: |
+          max by (namespace, job) (queen_raft_can_commit{job=~".*queen.*"}) == 0
+            and on (namespace, job) queen_raft_is_leader{job=~".*queen.*"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has a leader, but no majority that can store a write'
+          runbook: docs/operating/runbook.md#queencannotcommit
+      # A node that is cut off knows less than the others, and reports too little.
+      - alert: QueenToleranceReduced
+        expr: |
+          max by (namespace, job) (queen_raft_tolerated_failures{job=~".*queen.*"})
+            < floor((max by (namespace, job) (queen_raft_voters{job=~".*queen.*"}) - 1) / 2)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} survives the failure of only {{ $value }} members'
+          runbook: docs/operating/runbook.md#queentolerancereduced
       - alert: QueenStateDiverged
         expr: |
           increase(queen_raft_digest_checks_total{job=~".*queen.*", result="mismatch"}[10m]) > 0

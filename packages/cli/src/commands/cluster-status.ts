@@ -9,7 +9,7 @@ import { EXIT } from '../conventions/exit.ts';
 import { withExamples } from '../conventions/help.ts';
 import type { Column } from '../conventions/output.ts';
 import { formatBytes, formatDuration } from '../conventions/text.ts';
-import { checkQuorum } from '../doctor/member-checks.ts';
+import { checkQuorum } from '../doctor/quorum-check.ts';
 import type { CliContext } from '../host.ts';
 
 const COLUMNS: readonly Column<MemberFacts>[] = [
@@ -27,11 +27,10 @@ const COLUMNS: readonly Column<MemberFacts>[] = [
   {
     header: 'PROBLEM',
     value: (it) =>
-      it.identityRefused
-        ? 'identity_refused'
-        : (it.error ??
-          it.link?.follower?.error ??
-          (it.damagedSegments ? 'damaged segments' : null)),
+      (it.reachable ? it.problem : null) ??
+      it.error ??
+      it.link?.follower?.error ??
+      (it.damagedSegments ? 'damaged segments' : null),
     isElastic: true,
   },
 ];

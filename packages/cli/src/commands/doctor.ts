@@ -2,7 +2,7 @@
 
 import { QueenError } from '@queen-ts/client';
 import type { ClusterMembers, Queen } from '@queen-ts/client';
-import { isStandby } from '@queen-ts/client/internal';
+import { isStandby, MEMBER_PROBLEMS } from '@queen-ts/client/internal';
 import type { Command } from 'commander';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions } from '../conventions/connection.ts';
@@ -21,12 +21,20 @@ export function addDoctor(program: Command, context: CliContext): void {
     .option('--strict', 'exit with 2 unless every check is ok or info')
     .action((options: ConnectionOptions & { strict?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
-        const rows = await examine(queen);
-        out.list(rows, [
+        const rows: Row[] = [];
+        const table = out.stream<Row>([
           { header: 'CHECK', value: (row) => row.check },
           { header: 'STATUS', value: (row) => row.status },
           { header: 'DETAIL', value: (row) => row.detail },
         ]);
+        try {
+          for await (const found of examine(queen)) {
+            table.write(found);
+            rows.push(...found);
+          }
+        } finally {
+          if (rows.length > 0) table.end();
+        }
         out.section(
           rows.filter((row) => row.fix !== undefined),
           [
@@ -42,26 +50,25 @@ export function addDoctor(program: Command, context: CliContext): void {
   withExamples(command, ['queen-ts doctor', 'queen-ts doctor --strict -o json']);
 }
 
-async function examine(queen: Queen): Promise<Row[]> {
+/** Yields the members' findings together, and then those of the queues, which need a commit and may take long. */
+async function* examine(queen: Queen): AsyncGenerator<Row[]> {
   const cluster = await queen.admin.getMembers().catch((error: unknown) => {
     // A tenant's token may see its queues, but not the members.
     if (error instanceof QueenError && error.status === 403) return undefined;
     throw error;
   });
-  const rows = Object.entries(MEMBER_CHECKS).map(([check, run]): Row => {
+  yield Object.entries(MEMBER_CHECKS).map(([check, run]): Row => {
     if (cluster !== undefined) return { check, ...run(cluster) };
     return { check, status: 'skip', detail: 'this token may not see the members' };
   });
   const obstacle = cluster && whyNoQueues(cluster);
   for (const [check, run] of Object.entries(QUEUE_CHECKS)) {
-    rows.push({
-      check,
-      ...(obstacle === undefined
+    const finding: Finding =
+      obstacle === undefined
         ? await run(queen).catch(asFinding)
-        : { status: 'skip', detail: obstacle }),
-    });
+        : { status: 'skip', detail: obstacle };
+    yield [{ check, ...finding }];
   }
-  return rows;
 }
 
 /** A check that the node cannot serve must not hide the others, which may name the cause. */
@@ -75,9 +82,12 @@ function asFinding(error: unknown): Finding {
 }
 
 /** Why the node that was asked cannot show the queues, if it cannot. */
-function whyNoQueues({ leaderId, members }: ClusterMembers): string | undefined {
+function whyNoQueues({ leaderId, members, quorum }: ClusterMembers): string | undefined {
   if (isStandby(members)) return 'this is a standby: ask its source';
   if (leaderId === 0) return 'needs a leader';
-  const isLost = members.some(({ local, identityRefused }) => local && identityRefused);
-  return isLost ? 'this node has lost its data: ask another member' : undefined;
+  if (quorum?.canCommit === false) return 'needs a leader that can commit';
+  const self = members.find(({ local }) => local);
+  if (self === undefined) return 'this node is not a member yet: ask one that is';
+  const { problem } = self;
+  return problem ? `this node is ${MEMBER_PROBLEMS[problem]}: ask another member` : undefined;
 }

@@ -6,15 +6,14 @@ import {
   isClockSkewed,
   isClusterClockOff,
   isDiskFilling,
-  isMemberUp,
   isShortOfFiles,
-  isStandby,
   linkProblem,
   linkSummary,
 } from '@queen-ts/client/internal';
 import { formatBytes, plural } from '../conventions/text.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
+import { checkQuorum } from './quorum-check.ts';
 
 const UNKNOWN: Finding = { status: 'skip', detail: 'no member reports this' };
 
@@ -37,53 +36,6 @@ export const MEMBER_CHECKS: Readonly<Record<string, (cluster: ClusterMembers) =>
   errors: checkInternalErrors,
   standby: checkStandby,
 };
-
-/** Whether the cluster has a leader and a majority, and every member responds and has its data. */
-export function checkQuorum({ leaderId, members }: ClusterMembers): Finding {
-  const voters = members.filter(({ role }) => role === 'voter');
-  const quorum = Math.floor(voters.length / 2) + 1;
-  const up = voters.filter(isMemberUp).length;
-  const count = `${up} of ${plural(voters.length, 'voter')} up`;
-  const down = members.filter(({ reachable }) => !reachable).map(({ nodeId }) => nodeId);
-  const lost = members.filter(({ identityRefused }) => identityRefused).map(({ nodeId }) => nodeId);
-  const missing =
-    listNodes(down, 'unreachable') +
-    listNodes(lost, `without ${lost.length > 1 ? 'their' : 'its'} data`);
-  if ((leaderId === 0 && !isStandby(members)) || up < quorum) {
-    const canElect = voters.filter(({ identityRefused }) => !identityRefused).length >= quorum;
-    const recover =
-      'stop all members and run `queen-ts recover` on a survivor (docs/operating/backup.md).';
-    return {
-      status: 'fail',
-      detail: `${leaderId === 0 ? 'no leader' : 'no majority'}, ${count}${missing}`,
-      fix: canElect
-        ? `Start the missing members, or repair the network between them. If a majority has lost its data, ${recover}`
-        : `Too few voters have their data. Unless you can bring their disks back, ${recover}`,
-    };
-  }
-  const detail = `${count}, tolerates ${plural(up - quorum, 'failure')}${missing}`;
-  if (lost.length > 0) {
-    const fix = `Unless you can bring its disk back, run \`queen-ts cluster replace ${lost[0]}\`.`;
-    return { status: 'warn', detail, fix };
-  }
-  if (down.length > 0) {
-    return {
-      status: 'warn',
-      detail,
-      fix: 'Start the member. If its data is lost, run `queen-ts cluster replace`.',
-    };
-  }
-  if (voters.length % 2 === 1) return { status: 'ok', detail };
-  return {
-    status: 'warn',
-    detail,
-    fix: 'An even number of voters tolerates no more failures than one fewer: add or remove one.',
-  };
-}
-
-function listNodes(ids: readonly number[], state: string): string {
-  return ids.length === 0 ? '' : `; node ${ids.join(', ')} ${state}`;
-}
 
 function checkVersions({ members, clusterVersion }: ClusterMembers): Finding {
   const known = members.filter(({ version }) => version !== null);

@@ -51,9 +51,24 @@ export function isClusterClockOff(offsetMs: number): boolean {
   return Math.abs(offsetMs) > HEALTH_THRESHOLDS.clusterClockOffsetMs;
 }
 
-/** Whether a member takes part in the cluster. One that has lost its data responds, but is not counted. */
+/** Whether a member responds, and has the disk that joined the cluster. It may still have a `problem`. */
 export function isMemberUp({ reachable, identityRefused }: MemberFacts): boolean {
   return reachable && identityRefused !== true;
+}
+
+/** Why a member does not count for the quorum, as the rest of a phrase that begins with its name. */
+export const MEMBER_PROBLEMS: Readonly<Record<NonNullable<MemberFacts['problem']>, string>> = {
+  unreachable: 'unreachable',
+  identity_refused: 'without its data',
+  restored: 'back from an older copy of its data',
+  cut_off: 'cut off from the leader',
+  no_leader: 'without a leader',
+  behind: 'behind the leader',
+};
+
+/** Names a pair of `quorum.brokenLinks`. */
+export function brokenLinkText(pair: readonly number[]): string {
+  return `no working link between nodes ${pair.join(' and ')}`;
 }
 
 /** Whether a member lacks too many of the leader's entries. */

@@ -473,6 +473,17 @@ export type ClusterMembers = {
   self: number;
   complete: boolean;
   nodesMissing: NodesMissing;
+  /** From the positions and connections that the members report. */
+  quorum: {
+    /** Whether a write would commit. False on a standby. */
+    canCommit: boolean;
+    /** How many members can stop now, whichever they are. */
+    toleratedFailures: number;
+    /** Pairs of responding voters that are not known to reach each other. */
+    brokenLinks: number[][];
+    /** Too few voters have their data to elect a leader, even if all are started. */
+    needsRecovery: boolean;
+  };
   members: MemberFacts[];
 };
 
@@ -1022,7 +1033,14 @@ export type MemberFacts = {
   local: boolean;
   role: 'voter' | 'learner';
   state: 'leader' | 'follower' | 'candidate' | 'learner' | 'unreachable';
+  /** Whether the responding node or another member reaches it. */
   reachable: boolean;
+  /**
+   * Why it does not count for the quorum. `restored`: it lacks entries that it had acknowledged.
+   * `cut_off`: its connections with the leader do not work.
+   */
+  problem:
+    'unreachable' | 'identity_refused' | 'restored' | 'cut_off' | 'no_leader' | 'behind' | null;
   catchUp?: CatchUp;
   link?: LinkStatus;
   /** Whether it reports that its data directory is not the one that joined the cluster. */
@@ -3490,6 +3508,7 @@ type Health = {
     | 'no_leader'
     | 'leader_unreachable'
     | 'quorum_lost'
+    | 'cannot_commit'
     | 'apply_lag'
     | 'catching_up';
   engine: 'raft';

@@ -4,7 +4,13 @@
 import type { Clock } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { KvOp, Outcome } from '@queen-ts/protocol';
-import type { MembershipChange, MembershipResult, NodeId, TransferResult } from '@queen-ts/raft';
+import type {
+  MemberRole,
+  MembershipChange,
+  MembershipResult,
+  NodeId,
+  TransferResult,
+} from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import { notLeading } from '../broker/refusals.ts';
 import { clusterIdOf } from '../checkpoint/load-state.ts';
@@ -16,12 +22,15 @@ import type {
   PeerCall,
   SubmitCall,
   TransferCall,
+  ViewCall,
 } from '../transport/calls/peer-calls.ts';
 import type { Transport } from '../transport/transport.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 import { nodeViewOf } from './membership-view.ts';
 import type { NodeView, ProcessFacts } from './membership-view.ts';
 import type { Places } from './places.ts';
+import { quorumHealthOf } from './quorum-health.ts';
+import type { MemberReport, QuorumHealth } from './quorum-health.ts';
 
 /** Dependencies of a {@link ClusterAdmin}. */
 export interface ClusterAdminParts {
@@ -65,11 +74,13 @@ export class ClusterAdmin {
 
   /** This node's view of the cluster. */
   view(): NodeView {
-    const { local, places, tickMs, clock, facts } = this.#parts;
+    const { local, transport, places, tickMs, clock, facts } = this.#parts;
     const ageUs = local.quorumAgeUs();
     return nodeViewOf(local.raftStatus, {
       facts,
       places,
+      links: transport?.peers() ?? [],
+      isMirror: local.isMirror === true,
       tickMs,
       catchUps: local.status().log.snapshotProgress,
       appliedIndex: local.replica.appliedIndex,
@@ -88,6 +99,33 @@ export class ClusterAdmin {
     if (id === this.#parts.local.raftStatus.id) return this.view();
     const view = await this.#ask(id, { kind: CALL.NODE_VIEW, body: {}, deadlineUs });
     return view as NodeView;
+  }
+
+  /**
+   * Has every voter call all others, and judges the quorum by their reports. A member that this node cannot reach
+   * is still seen through the others.
+   * @param timeoutUs how long a member may take to respond to one call.
+   */
+  async health(timeoutUs: number): Promise<QuorumHealth> {
+    const own = this.view();
+    const reports = await Promise.all(
+      own.members.map(({ nodeId, role }) =>
+        nodeId === own.nodeId
+          ? this.#report(timeoutUs)
+          : this.#reportOf(nodeId as NodeId, role, timeoutUs),
+      ),
+    );
+    return quorumHealthOf(
+      own,
+      reports.filter((report) => report !== undefined),
+    );
+  }
+
+  /** The response to a peer's {@link ViewCall}. */
+  async respond({ reachUs }: ViewCall): Promise<NodeView & Pick<MemberReport, 'reached'>> {
+    if (reachUs === undefined) return this.view();
+    const { view, reached } = await this.#report(reachUs);
+    return { ...view, reached };
   }
 
   /** The leader's view of the cluster. Rejects with `no_leader` when it is unreachable. */
@@ -155,6 +193,42 @@ export class ClusterAdmin {
     if (leaderId === local.raftStatus.id) return true;
     const leader = transport?.peers().find(({ id }) => id === leaderId);
     return leader?.control.state === 'open' && leader.bulk.state === 'open';
+  }
+
+  async #report(timeoutUs: number): Promise<MemberReport> {
+    const { nodeId: self, members } = this.view();
+    const others = members.filter(({ nodeId, role }) => nodeId !== self && role === 'voter');
+    const views = await Promise.all(
+      others.map(({ nodeId }) => this.#tryView(nodeId as NodeId, {}, timeoutUs)),
+    );
+    return { view: this.view(), reached: views.filter((view) => view !== undefined) };
+  }
+
+  /** The first call keeps a silent member from costing the longer timeout of the second. */
+  async #reportOf(
+    id: NodeId,
+    role: MemberRole,
+    timeoutUs: number,
+  ): Promise<MemberReport | undefined> {
+    const first = await this.#tryView(id, {}, timeoutUs);
+    if (first === undefined) return undefined;
+    if (role === 'learner') return { view: first };
+    const view = (await this.#tryView(id, { reachUs: timeoutUs }, 2 * timeoutUs)) ?? first;
+    return { view, reached: view.reached };
+  }
+
+  async #tryView(
+    id: NodeId,
+    body: ViewCall,
+    timeoutUs: number,
+  ): Promise<(NodeView & Pick<MemberReport, 'reached'>) | undefined> {
+    const deadlineUs = this.#parts.clock.monotonicUs() + timeoutUs;
+    try {
+      return (await this.#ask(id, { kind: CALL.NODE_VIEW, body, deadlineUs })) as NodeView;
+    } catch (error) {
+      if (error instanceof PeerRequestError) return undefined;
+      throw error;
+    }
   }
 
   async #askLeader<T>(

@@ -132,7 +132,7 @@ export class Member {
       ephemeral: this.ephemeral.queues.service,
       successor: () => admin.successor(),
       change: (change, deadlineUs) => admin.changeHere(change, deadlineUs),
-      nodeView: () => admin.view(),
+      nodeView: (call) => admin.respond(call),
       history: (call) => this.#history?.respond(call),
       counters: this.forwards,
       reports: this.reports,

@@ -1,7 +1,9 @@
 // A node's view of the cluster: its own status and, while it leads, the progress of the others.
-// Views hold only plain values, because they are sent to peers and become HTTP responses.
+// Views hold only plain values, because they are sent to peers and become HTTP responses. The
+// last release sends none of the optional flags.
 
 import type { MemberRole, NodeId, RaftStatus } from '@queen-ts/raft';
+import type { PeerState } from '../transport/transport.ts';
 import type { Places } from './places.ts';
 import type { SnapshotProgress } from '../log-upkeep/snapshot-sender.ts';
 
@@ -19,6 +21,11 @@ export interface MemberView {
   readonly isIdentityRefused: boolean;
   /** The member is getting a snapshot because it is too far behind for the log. */
   readonly isReceivingSnapshot: boolean;
+  /** See `PeerStatus`; both are absent unless this node leads the member. */
+  readonly isCurrent?: boolean | undefined;
+  readonly hasLostEntries?: boolean | undefined;
+  /** Both connections to the member are open, and so are both of its connections to this node. */
+  readonly isConnected?: boolean;
   readonly catchUp?: SnapshotProgress | undefined;
   /** The highest cluster version that the member supports; null while it is not connected. */
   readonly supportedVersion: number | null;
@@ -53,6 +60,9 @@ export interface NodeView extends ProcessFacts {
   readonly durableIndex: number;
   readonly membershipIndex: number;
   readonly isIdentityRefused: boolean;
+  /** See `RaftStatus`. */
+  readonly floorIndex?: number;
+  readonly isMirror?: boolean;
   readonly transferTarget: number;
   readonly members: readonly MemberView[];
 }
@@ -66,12 +76,14 @@ export function nodeViewOf(
     | 'clusterId'
     | 'clusterVersion'
     | 'isLeaderReachable'
+    | 'isMirror'
     | 'knownCommitIndex'
     | 'quorumAgeMs'
     | 'uptimeSeconds'
   > & {
     readonly facts: ProcessFacts;
     readonly places: Places;
+    readonly links: readonly PeerState[];
     readonly tickMs: number;
     readonly catchUps?: Readonly<Record<number, SnapshotProgress | undefined>> | undefined;
     readonly supportedBy: (id: NodeId) => number | undefined;
@@ -97,6 +109,8 @@ export function nodeViewOf(
     durableIndex: status.persistedIndex,
     membershipIndex: status.membershipIndex,
     isIdentityRefused: status.isIdentityRefused,
+    floorIndex: status.floorIndex,
+    isMirror: options.isMirror === true,
     transferTarget: status.transferTarget,
     members: membership.members.map((member) => {
       const { raft, http } = options.places.of(membership, member.id);
@@ -114,9 +128,24 @@ export function nodeViewOf(
         heardAgeMs: isSelf ? 0 : heardMs,
         isIdentityRefused: isSelf ? status.isIdentityRefused : (peer?.isIdentityRefused ?? false),
         isReceivingSnapshot: peer?.state === 'snapshot',
+        ...(peer && { isCurrent: peer.isCurrent, hasLostEntries: peer.hasLostEntries }),
+        isConnected: isSelf || options.links.some((it) => it.id === member.id && isConnected(it)),
         ...(catchUp && { catchUp }),
         supportedVersion: options.supportedBy(member.id) ?? null,
       };
     }),
   };
+}
+
+/** Whether a leader has a majority that it can send entries to, and that has the log. */
+export function canCommit({ nodeId, members }: NodeView): boolean {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const able = voters.filter(
+    (it) => it.nodeId === nodeId || (it.isCurrent !== false && it.isConnected !== false),
+  );
+  return able.length > voters.length / 2;
+}
+
+function isConnected({ control, bulk, inbound }: PeerState): boolean {
+  return control.state === 'open' && bulk.state === 'open' && inbound.length === 2;
 }

@@ -28,6 +28,7 @@ import type {
   PopCall,
   SubmitCall,
   TransferCall,
+  ViewCall,
 } from '../transport/calls/peer-calls.ts';
 import type { PeerRequest } from '../transport/transport.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
@@ -62,7 +63,7 @@ export interface PeerServiceParts {
   /** Changes the membership, if this node leads. */
   readonly change: ClusterAdmin['changeHere'];
   /** Returns this node's view of the cluster. */
-  readonly nodeView: () => unknown;
+  readonly nodeView: (call: ViewCall) => Promise<unknown>;
   /** Describes this node's log for a history check. */
   readonly history: (call: HistoryCall) => unknown;
   readonly counters: ForwardCounters;
@@ -132,7 +133,7 @@ export class PeerService {
       case CALL.REPORT:
         return this.#parts.reports.serve(decodeCall<object>(request));
       case CALL.NODE_VIEW:
-        return Promise.resolve(this.#parts.nodeView());
+        return this.#parts.nodeView(decodeCall<ViewCall>(request));
       default:
         throw new CodecError(`a call of unknown kind ${request.kind}`);
     }

@@ -2,7 +2,7 @@
 
 import type { Clock, Id128, Pacer, Rng } from '@queen-ts/base';
 import type { ClusterIdentity, Engine } from '@queen-ts/engine';
-import type { CheckpointStore } from '@queen-ts/raft';
+import type { CheckpointStore, RestoredPeer } from '@queen-ts/raft';
 import type { CheckpointJobParts } from '../checkpoint/checkpoint-job.ts';
 import type { BrokerLimits } from '../limits.ts';
 import type { LogLimits } from '../log-upkeep/limits.ts';
@@ -53,6 +53,7 @@ export interface NodeParts extends RaftDriverParts {
   readonly onCheckpointFailed?: CheckpointJobParts['onCheckpointFailed'];
   readonly openEncoder?: CheckpointJobParts['openEncoder'];
   readonly onStall?: ((stall: Stall) => void) | undefined;
+  readonly onPeerRestored?: ((peer: RestoredPeer) => void) | undefined;
   readonly onElection?: ((notice: ElectionNotice) => void) | undefined;
   /** Called after the role, the leader or the membership has changed. */
   readonly onChange?: (() => void) | undefined;

@@ -14,6 +14,7 @@ import type {
   Message,
   NodeId,
   RaftNodeOptions,
+  RestoredPeer,
   SnapshotStore,
 } from '@queen-ts/raft';
 import type { Broker } from '../broker/broker.ts';
@@ -108,6 +109,8 @@ export interface BrokerOptions {
   readonly onStall?: (stall: Stall) => void;
   /** Called when this node gives up its leader or its leadership. */
   readonly onElection?: (notice: ElectionNotice) => void;
+  /** Called on the leader when a member lacks entries that it had acknowledged. */
+  readonly onPeerRestored?: (peer: RestoredPeer) => void;
 }
 
 /** The founding members, and how to reach the other members. */
@@ -213,13 +216,18 @@ export async function openBroker(
 
 function listenersOf(
   options: BrokerOptions,
-): Pick<
-  NodeParts,
-  'onFailure' | 'onInternalError' | 'onCheckpointFailed' | 'onStall' | 'onElection' | 'openEncoder'
-> {
-  const { onFailure, onInternalError, onCheckpointFailed, onStall, onElection, openEncoder } =
-    options;
-  return { onFailure, onInternalError, onCheckpointFailed, onStall, onElection, openEncoder };
+): Pick<NodeParts, keyof BrokerOptions & (`on${string}` | 'openEncoder')> {
+  const { onFailure, onInternalError, onCheckpointFailed, onStall, onElection } = options;
+  const { onPeerRestored, openEncoder } = options;
+  return {
+    onFailure,
+    onInternalError,
+    onCheckpointFailed,
+    onStall,
+    onElection,
+    onPeerRestored,
+    openEncoder,
+  };
 }
 
 function engineOptionsOf(

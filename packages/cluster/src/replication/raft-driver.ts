@@ -15,6 +15,7 @@ import type {
   RaftNode,
   ReadState,
   Ready,
+  RestoredPeer,
   SnapshotMeta,
   SnapshotRequest,
   SoftState,
@@ -39,6 +40,7 @@ export interface RaftDriverParts {
   readonly telemetry?: Telemetry | undefined;
   /** Sends messages to the peers; may drop them. */
   readonly send: (messages: readonly Message[]) => void;
+  readonly onPeerRestored?: ((peer: RestoredPeer) => void) | undefined;
 }
 
 /** What the driver reports, synchronously, from inside `pump`. */
@@ -124,6 +126,7 @@ export class RaftDriver {
       for (const entry of batch.committed) this.#committed(entry);
       for (const read of batch.readStates) this.#events.readConfirmed(read);
       for (const request of batch.snapshotsToSend) this.#events.snapshotWanted(request);
+      for (const peer of batch.restoredPeers) this.#peerRestored(peer);
       raft.advance();
       const last = batch.committed.at(-1);
       if (last !== undefined) this.#parts.sharedEntries?.releaseUpTo(last.index);
@@ -176,6 +179,12 @@ export class RaftDriver {
       () => (this.#isSavingCommitted = false),
       () => undefined,
     );
+  }
+
+  #peerRestored(peer: RestoredPeer): void {
+    const { telemetry, onPeerRestored } = this.#parts;
+    if (telemetry !== undefined) telemetry.restoredMembersTotal += 1;
+    onPeerRestored?.(peer);
   }
 
   async #saveCommitted(known: number): Promise<void> {

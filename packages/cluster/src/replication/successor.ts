@@ -8,7 +8,7 @@ export function successorOf({ membership, peers }: RaftStatus): NodeId | 0 {
   const voters = votersOf(membership);
   const [best] = peers
     .filter((peer) => voters.includes(peer.id) && !peer.isIdentityRefused)
-    .filter((peer) => peer.state === 'replicate')
+    .filter((peer) => peer.state === 'replicate' && !peer.hasLostEntries)
     .sort((a, b) => b.matchIndex - a.matchIndex || a.ticksSinceHeard - b.ticksSinceHeard);
   return best?.id ?? 0;
 }

@@ -33,6 +33,8 @@ export class Telemetry {
   /** Seconds of each synced append to the log. */
   readonly fsyncs = new Distribution(BOUNDS);
   readonly stalls = new Stalls();
+  /** Members that this node, as the leader, found without entries that they had acknowledged. */
+  restoredMembersTotal = 0;
 
   /** Notes a committed response. */
   noteResponse(engine: Engine, request: Served, outcome: Outcome, nowUs: number): void {

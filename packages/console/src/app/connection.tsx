@@ -19,6 +19,7 @@ const REASONS: Readonly<Record<string, string>> = {
   identity_refused: 'The other members refuse its identity.',
   no_leader: 'The cluster has no leader.',
   leader_unreachable: 'It cannot reach the leader.',
+  cannot_commit: 'Its leader has no majority that can store a write.',
   quorum_lost: 'It cannot reach a majority of the cluster.',
   apply_lag: 'It is catching up with the log.',
 };

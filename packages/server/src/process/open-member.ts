@@ -11,6 +11,7 @@ import {
 } from '@queen-ts/cluster';
 import type {
   ElectionNotice,
+  RestoredPeer,
   EphemeralLoss,
   MemberOptions,
   NodeId,
@@ -68,6 +69,9 @@ const DAY_US = 86_400_000_000;
 /** A wiped voter must not vote: it has forgotten what it promised (ADR 0002). */
 const IDENTITY_REFUSED =
   'this data directory is not the one that joined the cluster under this node id: run `queen-ts cluster replace` with this id; if a majority has lost its data, see docs/operating/backup.md';
+
+const PEER_RESTORED =
+  'a member lacks entries that it had acknowledged, as after a start from an older copy of its directory; it gets them again, and does not count until then';
 
 const CHECKPOINT_FAILED =
   'a checkpoint failed: the node keeps serving and tries again; until then its log grows and it can make no backup (docs/operating/runbook.md#queencheckpointfailed)';
@@ -176,6 +180,8 @@ async function open(
     ...memberOptions(config, parts),
     onStall: stallLogger(parts.log, parts.clock),
     onElection: (notice: ElectionNotice) => parts.log.info(notice, 'an election is due'),
+    onPeerRestored: ({ id, ...indexes }: RestoredPeer) =>
+      parts.log.warn({ peer: id, ...indexes }, PEER_RESTORED),
     incarnation,
     hardState: directory.hardState,
     mirror: mirrorFile && {

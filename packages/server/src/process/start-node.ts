@@ -23,6 +23,7 @@ import { createEdge } from '../edge.ts';
 import type { Edge } from '../edge.ts';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http/sockets/http-server.ts';
 import { addClusterVersion } from '../metrics/cluster-version.ts';
+import { addQuorum } from '../metrics/quorum.ts';
 import { addDigests } from '../metrics/digests.ts';
 import { addDisk } from '../metrics/disk.ts';
 import { EdgeCounters } from '../monitoring/edge-counters.ts';
@@ -365,6 +366,7 @@ function registryOf(edge: Edge, member: Member, parts: NodeParts): Registry {
   addLink(registry, () => linkStatusOf(edge));
   parts.tls.addMetrics(registry);
   addClusterVersion(registry, member.admin);
+  addQuorum(registry, edge);
   addForwarding(registry, member.forwards);
   addDigests(registry, member.digests);
   addInternalErrors(registry, parts.internalErrors, member.broker);

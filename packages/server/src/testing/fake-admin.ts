@@ -46,6 +46,8 @@ export function fakeAdmin(): { -readonly [K in keyof ClusterAdmin]: ClusterAdmin
   return {
     view: loneNodeView,
     viewOf: () => Promise.resolve(loneNodeView()),
+    health: () => Promise.reject(new Error('the fake has no reports')),
+    respond: () => Promise.resolve(loneNodeView()),
     leaderView: () => Promise.resolve(loneNodeView()),
     change: () => Promise.resolve({ ok: true, index: 13, term: 3 }),
     changeHere: () => Promise.resolve({ ok: true, index: 13, term: 3 }),

@@ -92,6 +92,12 @@ export interface HistoryCall {
   readonly indexes: readonly number[];
 }
 
+/** Asks for a node's view of the cluster. */
+export interface ViewCall {
+  /** If it is set, the node first asks the other voters for their views, and gives each this long. The last release ignores it. */
+  readonly reachUs?: number;
+}
+
 /** A disk usage report. */
 export interface DiskCall {
   /** The used fraction, in [0, 1]. */

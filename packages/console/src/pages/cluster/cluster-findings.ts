@@ -2,19 +2,21 @@
 
 import type { ClusterMembers, MemberFacts } from '@queen-ts/client';
 import {
+  brokenLinkText,
   isClockSkewed,
   isDiskFilling,
   isDiskFull,
   isReplicationLagging,
   isStandby,
   linkProblem,
+  MEMBER_PROBLEMS,
 } from '@queen-ts/client/internal';
 import { links } from '../../app/links.ts';
 import { formatBytes, formatCount, formatDuration, formatPercent } from '../../text/format.ts';
 import type { Finding } from '../finding-list.tsx';
 
 /** The findings, the worst first. */
-export function clusterFindings({ leaderId, members }: ClusterMembers): Finding[] {
+export function clusterFindings({ leaderId, members, quorum }: ClusterMembers): Finding[] {
   const findings: Finding[] = [];
   const add = (
     tone: Finding['tone'],
@@ -34,12 +36,26 @@ export function clusterFindings({ leaderId, members }: ClusterMembers): Finding[
       detail,
     );
   }
+  if (leaderId !== 0 && !quorum.canCommit) {
+    const detail = 'Nothing can be pushed or popped until a majority of the voters has its log.';
+    const leader = members.filter(({ nodeId }) => nodeId === leaderId);
+    add('bad', 'The leader cannot commit', leader, detail);
+  }
   for (const member of members.filter(({ reachable }) => !reachable)) {
     add('bad', 'Unreachable', [member], member.error ?? 'It did not respond.');
   }
   for (const member of members.filter(({ local, link }) => local || link?.role === 'standby')) {
     const problem = linkProblem(member);
     if (problem !== undefined) add('warning', 'Standby', [member], `It ${problem}.`);
+  }
+  for (const pair of quorum.brokenLinks) {
+    const ends = members.filter(({ nodeId }) => pair.includes(nodeId));
+    add('warning', 'Link is broken', ends, `There is ${brokenLinkText(pair)}.`);
+  }
+  for (const problem of ['restored', 'cut_off', 'behind'] as const) {
+    const about = members.filter((member) => member.problem === problem);
+    const detail = `A member that is ${MEMBER_PROBLEMS[problem]} does not count towards a quorum.`;
+    add('warning', 'Does not count', about, detail);
   }
   const lost = members.filter(({ identityRefused }) => identityRefused);
   add(

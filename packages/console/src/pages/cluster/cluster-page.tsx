@@ -1,13 +1,7 @@
 // The cluster: its members, their replication and disks, and the transfer of leadership.
 
 import type { ClusterMembers, MemberFacts } from '@queen-ts/client';
-import {
-  isDiskFilling,
-  isDiskFull,
-  isMemberUp,
-  isStandby,
-  linkSummary,
-} from '@queen-ts/client/internal';
+import { isDiskFilling, isDiskFull, isStandby, linkSummary } from '@queen-ts/client/internal';
 import type { ReactNode } from 'react';
 import { queen } from '../../broker/client.ts';
 import { useMembers } from '../../broker/queries.ts';
@@ -41,7 +35,6 @@ function Cluster({ cluster }: { readonly cluster: ClusterMembers }): ReactNode {
   const { members, leaderId, term, clusterVersion } = cluster;
   const voters = members.filter(({ role }) => role === 'voter');
   const quorum = Math.floor(voters.length / 2) + 1;
-  const spare = voters.filter(isMemberUp).length - quorum;
   const findings = clusterFindings(cluster);
   return (
     <>
@@ -59,7 +52,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterMembers }): ReactNode {
           {members.filter(({ reachable }) => reachable).length} of {members.length}
         </Stat>
         <Stat label="Failures tolerated" note="Voters that can stop now">
-          {Math.max(spare, 0)}
+          {cluster.quorum.toleratedFailures}
         </Stat>
         <Stat label="Cluster version" note="Formats that every member reads">
           {clusterVersion}

@@ -121,12 +121,13 @@ function KeyFigures(props: { totals: Overview; rates: readonly Rate[] | undefine
   );
 }
 
-function ClusterHealth({ cluster: { members, leaderId } }: { cluster: ClusterMembers }): ReactNode {
+function ClusterHealth({ cluster }: { cluster: ClusterMembers }): ReactNode {
+  const { members, leaderId, quorum } = cluster;
   const up = members.filter(isMemberUp).length;
   const [label, tone] =
-    leaderId === 0 && !isStandby(members)
-      ? ['No leader', 'bad']
-      : up < members.length
+    !quorum.canCommit && !isStandby(members)
+      ? [leaderId === 0 ? 'No leader' : 'No quorum', 'bad']
+      : quorum.brokenLinks.length > 0 || members.some(({ problem }) => problem !== null)
         ? ['Degraded', 'warning']
         : [isStandby(members) ? 'Standby' : 'Healthy', 'good'];
   const note = `${up} of ${plural(members.length, 'node')} up`;

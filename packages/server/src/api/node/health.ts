@@ -1,5 +1,6 @@
 // Readiness and liveness.
 
+import { canCommit } from '@queen-ts/cluster';
 import type { BrokerStatus, NodeView } from '@queen-ts/cluster';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
@@ -26,6 +27,7 @@ type Unready =
   | 'no_leader'
   | 'leader_unreachable'
   | 'quorum_lost'
+  | 'cannot_commit'
   | 'apply_lag';
 
 type HealthBody = Shown<typeof Health>;
@@ -49,7 +51,8 @@ export async function health(
   const link = linkStatusIfAny(edge);
   // A standby has no leader, and must stay reachable when its source is gone.
   const isStandby = link?.role === 'standby';
-  const catchUpIndex = isServing && !isStandby ? await catchUpIndexOf(edge) : 0;
+  const [catchUpIndex, leader] =
+    isServing && !isStandby ? await Promise.all([catchUpIndexOf(edge), decidingLeader(edge)]) : [0];
   const status = broker.status();
   const view = admin.view();
   const raft = raftView(status, view);
@@ -58,8 +61,9 @@ export async function health(
     isStandby && status.failure === undefined
       ? undefined
       : unreadiness(status, view, raft.lagEntries > config.readyLagEntriesMax);
-  const behind = status.appliedIndex < catchUpIndex ? 'catching_up' : undefined;
-  const reason = unready ?? (isServing ? behind : 'starting');
+  const behind = status.appliedIndex < catchUpIndex || view.floorIndex ? 'catching_up' : undefined;
+  const stuck = leader === undefined || canCommit(leader) ? undefined : 'cannot_commit';
+  const reason = unready ?? (isServing ? (behind ?? stuck) : 'starting');
   const body: HealthBody = {
     status: reason === undefined ? 'healthy' : 'settling',
     ...(reason === undefined ? {} : { reason }),
@@ -87,6 +91,15 @@ async function catchUpIndexOf({ broker, admin, clock }: Edge): Promise<number> {
     .leaderView(clock.monotonicUs() + LEADER_WAIT_US)
     .catch(() => undefined);
   return leader?.commitIndex ?? Infinity;
+}
+
+/** The leader's view, unless this node and the leader are a majority, so that its own state decides. */
+async function decidingLeader({ admin, clock }: Edge): Promise<NodeView | undefined> {
+  const view = admin.view();
+  if (view.role === 'leader') return view;
+  const voters = view.members.filter(({ role }) => role === 'voter');
+  if (voters.length <= 3 && voters.some(({ nodeId }) => nodeId === view.nodeId)) return undefined;
+  return admin.leaderView(clock.monotonicUs() + LEADER_WAIT_US).catch(() => undefined);
 }
 
 function unreadiness(status: BrokerStatus, view: NodeView, isBehind: boolean): Unready | undefined {

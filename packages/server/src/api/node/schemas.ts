@@ -35,6 +35,7 @@ export const Health = z.object({
       'no_leader',
       'leader_unreachable',
       'quorum_lost',
+      'cannot_commit',
       'apply_lag',
       'catching_up',
     ])

@@ -1,6 +1,6 @@
 // The facts of every member in one response. It needs no leader, and says what it could not learn.
 
-import type { MemberView, NodeId, NodeView } from '@queen-ts/cluster';
+import type { MemberView, NodeView, QuorumHealth } from '@queen-ts/cluster';
 import type { Edge } from '../../edge.ts';
 import { stateOf } from '../../metrics/raft-view.ts';
 import { isUnavailable, REPORT_TIMEOUT_US } from '../../monitoring/monitor.ts';
@@ -13,7 +13,6 @@ import type { MemberFactsList } from './schemas.ts';
 
 /** What one member told; each part is absent if it did not. */
 interface Probe {
-  view?: NodeView;
   facts?: NodeFacts;
   clock?: Skew;
   error?: string;
@@ -22,26 +21,29 @@ interface Probe {
 /** Asks all members at once. */
 export async function showMembers({ edge }: Call): Promise<Shown<typeof MemberFactsList>> {
   const own = edge.admin.view();
-  const probes = await Promise.all(own.members.map(({ nodeId }) => probe(edge, nodeId)));
-  // Only the leader knows how far the others are. A deposed one may not have heard of its successor.
-  const [leader] = probes
-    .flatMap(({ view }) => (view?.role === 'leader' ? [view] : []))
-    .sort((a, b) => b.term - a.term);
+  const [health, probes] = await Promise.all([
+    edge.admin.health(REPORT_TIMEOUT_US),
+    Promise.all(own.members.map(({ nodeId }) => probe(edge, nodeId))),
+  ]);
+  const { views, leader, problems, canCommit, toleratedFailures, needsRecovery } = health;
   const nodesMissing = own.members
     .filter((_, i) => probes[i]!.error !== undefined)
     .map(({ nodeId }) => nodeId);
+  const brokenLinks = health.brokenLinks.map((pair) => [...pair]);
   return {
     clusterId: own.clusterId,
     clusterVersion: own.clusterVersion,
-    leaderId: own.leaderId,
-    term: own.term,
+    leaderId: leader?.nodeId ?? 0,
+    term: (leader ?? own).term,
     self: own.nodeId,
     complete: nodesMissing.length === 0,
     nodesMissing,
+    quorum: { canCommit, toleratedFailures, brokenLinks, needsRecovery },
     members: own.members.map((member, i) => ({
       local: member.nodeId === own.nodeId,
-      ...showMember(member, probes[i]!),
-      ...showProgress(member.nodeId, leader),
+      ...showMember(member, views.get(member.nodeId), probes[i]!),
+      problem: problems.get(member.nodeId) ?? null,
+      ...showProgress(member.nodeId, health),
       catchUp: leader?.members.find(({ nodeId }) => nodeId === member.nodeId)?.catchUp,
       ...showFacts(probes[i]!),
       convertedRatio: probes[i]!.facts?.convertedRatio,
@@ -54,13 +56,11 @@ export async function showMembers({ edge }: Call): Promise<Shown<typeof MemberFa
 }
 
 async function probe(edge: Edge, nodeId: number): Promise<Probe> {
-  const { admin, clock, monitor } = edge;
   const result: Probe = {};
   try {
-    result.view = await admin.viewOf(nodeId as NodeId, clock.monotonicUs() + REPORT_TIMEOUT_US);
     // A call of its own, so that reading the facts does not count as skew.
     result.clock = await measureSkew(edge, nodeId);
-    result.facts = await monitor.ask(nodeId, 'facts', {});
+    result.facts = await edge.monitor.ask(nodeId, 'facts', {});
   } catch (error) {
     if (!isUnavailable(error)) throw error;
     result.error = error.message;
@@ -68,7 +68,7 @@ async function probe(edge: Edge, nodeId: number): Promise<Probe> {
   return result;
 }
 
-function showMember(member: MemberView, { view, error }: Probe) {
+function showMember(member: MemberView, view: NodeView | undefined, { error }: Probe) {
   return {
     nodeId: member.nodeId,
     role: member.role,
@@ -97,10 +97,13 @@ function showMember(member: MemberView, { view, error }: Probe) {
   };
 }
 
-function showProgress(nodeId: number, leader: NodeView | undefined) {
+function showProgress(nodeId: number, { leader, views, problems }: QuorumHealth) {
   const seen = leader?.members.find((member) => member.nodeId === nodeId);
   if (leader === undefined || seen === undefined) return { lagEntries: null, heartbeatAgeMs: null };
-  const { matchIndex, heardAgeMs } = seen;
+  const { heardAgeMs } = seen;
+  // The leader's count of such a member is wrong, or starts again from 0.
+  const matchIndex =
+    problems.get(nodeId) === 'restored' ? views.get(nodeId)!.durableIndex : seen.matchIndex;
   return {
     lagEntries: matchIndex === null ? null : Math.max(0, leader.lastIndex - matchIndex),
     heartbeatAgeMs: Number.isFinite(heardAgeMs) ? heardAgeMs : null,

@@ -14,7 +14,13 @@ export const MemberFacts = z
     local: z.boolean().describe('Whether it is the node that responded.'),
     role: z.enum(['voter', 'learner']),
     state: z.enum(['leader', 'follower', 'candidate', 'learner', 'unreachable']),
-    reachable: z.boolean(),
+    reachable: z.boolean().describe('Whether the responding node or another member reaches it.'),
+    problem: z
+      .enum(['unreachable', 'identity_refused', 'restored', 'cut_off', 'no_leader', 'behind'])
+      .nullable()
+      .describe(
+        'Why it does not count for the quorum. `restored`: it lacks entries that it had acknowledged. `cut_off`: its connections with the leader do not work.',
+      ),
     catchUp: CatchUp,
     link: LinkStatus.optional(),
     identityRefused: z
@@ -98,6 +104,18 @@ export const MemberFactsList = z
     self: Count,
     complete: z.boolean(),
     nodesMissing: NodesMissing,
+    quorum: z
+      .object({
+        canCommit: z.boolean().describe('Whether a write would commit. False on a standby.'),
+        toleratedFailures: Count.describe('How many members can stop now, whichever they are.'),
+        brokenLinks: z
+          .array(z.array(Count))
+          .describe('Pairs of responding voters that are not known to reach each other.'),
+        needsRecovery: z
+          .boolean()
+          .describe('Too few voters have their data to elect a leader, even if all are started.'),
+      })
+      .describe('From the positions and connections that the members report.'),
     members: z.array(MemberFacts),
   })
   .describe('The cluster as one member sees it.');
