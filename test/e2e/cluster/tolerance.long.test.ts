@@ -50,14 +50,14 @@ async function start(environment = {}) {
     until,
     tolerant,
     /** A snapshot of a frozen process is what a power cut would leave. */
-    async copy(id) {
+    copy: async (id) => {
       const member = cluster.member(id);
       member.suspend();
       await eventually('the freeze', async () => (await member.processState()) === 'T');
       await cp(member.dataDirectory, `${copies}/${id}`, { recursive: true });
       member.resume();
     },
-    async restore(...ids) {
+    restore: async (...ids) => {
       await Promise.all(ids.map((id) => cluster.kill(id)));
       for (const id of ids) {
         const { dataDirectory } = cluster.member(id);
@@ -67,14 +67,14 @@ async function start(environment = {}) {
       await Promise.all(ids.map((id) => cluster.start(id)));
     },
     /** Kills a member as soon as `witness` says that this is tolerated. */
-    async survive(victim, witness) {
+    survive: async (victim, witness) => {
       await tolerant(witness);
       await cluster.kill(victim);
       await untilStored(pushes, 10);
       await cluster.start(victim);
       await cluster.healthy();
     },
-    async verify() {
+    verify: async () => {
       await pushes.stop();
       for (const id of cluster.members)
         expectExactly(await storedAt(cluster.member(id), 'load'), pushes);
