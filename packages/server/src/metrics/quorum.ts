@@ -16,8 +16,8 @@ export function addQuorum(registry: Registry, { admin, monitor }: Edge): void {
   const add = (
     family: { readonly name: string; readonly help: string; readonly labelNames?: string[] },
     seriesOf: (health: QuorumHealth) => readonly Series[],
-  ): void =>
-    void new Gauge({
+  ): Gauge =>
+    new Gauge({
       ...family,
       registers: [registry],
       async collect() {

@@ -15,18 +15,26 @@ import { links } from '../../app/links.ts';
 import { formatBytes, formatCount, formatDuration, formatPercent } from '../../text/format.ts';
 import type { Finding } from '../finding-list.tsx';
 
+type Add = (
+  tone: Finding['tone'],
+  title: string,
+  about: readonly MemberFacts[],
+  detail: string,
+) => void;
+
 /** The findings, the worst first. */
-export function clusterFindings({ leaderId, members, quorum }: ClusterMembers): Finding[] {
+export function clusterFindings(cluster: ClusterMembers): Finding[] {
   const findings: Finding[] = [];
-  const add = (
-    tone: Finding['tone'],
-    title: string,
-    about: readonly MemberFacts[],
-    detail: string,
-  ) => {
+  const add: Add = (tone, title, about, detail) => {
     const subject = `node${about.length > 1 ? 's' : ''} ${about.map((it) => it.nodeId).join(', ')}`;
     if (about.length > 0) findings.push({ tone, title, subject, href: links.cluster(), detail });
   };
+  addQuorum(add, cluster);
+  addResources(add, cluster.members);
+  return findings;
+}
+
+function addQuorum(add: Add, { leaderId, members, quorum }: ClusterMembers): void {
   if (leaderId === 0 && !isStandby(members)) {
     const detail = 'Nothing can be pushed or popped until a majority of the voters elects one.';
     add(
@@ -64,6 +72,9 @@ export function clusterFindings({ leaderId, members, quorum }: ClusterMembers): 
     lost,
     'A member without its data does not count towards a quorum. Replace it.',
   );
+}
+
+function addResources(add: Add, members: readonly MemberFacts[]): void {
   const full = members.filter(({ disk }) => isDiskFull(disk));
   add('bad', 'Disk is full', full, 'Pushes are refused while the disk of a voter is full.');
   const filling = members.filter(({ disk }) => isDiskFilling(disk) && !isDiskFull(disk));
@@ -96,5 +107,4 @@ export function clusterFindings({ leaderId, members, quorum }: ClusterMembers): 
   }
   const open = members.filter(({ exposure }) => exposure?.open);
   add('warning', 'No authentication', open, 'Anyone who can reach the port has full access.');
-  return findings;
 }
