@@ -13,6 +13,13 @@ const LINK = new URL('launcher-link.mjs', import.meta.url).href;
  * @returns {Promise<number>} the broker's exit code, or 128 + n if signal n ended it
  */
 export async function runBroker({ node, main }, { env, args = [], onReady, onOutput, input }) {
+  // The broker would inherit the permission model and say the same, if this process may start it at all.
+  if ('permission' in process) {
+    console.error(
+      "queen-ts: cannot store messages durably, because Node's permission model disables fsync: run it without --permission and --permission-audit, also in NODE_OPTIONS",
+    );
+    return 1;
+  }
   const nodeArgs = [...BROKER_NODE_FLAGS, '--import', LINK, main, ...args];
   const { exitCode, output } = await runChild(node, nodeArgs, {
     env,

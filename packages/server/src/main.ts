@@ -1,6 +1,7 @@
 // The program. Listens for signals before anything else is loaded, which takes some tenths of a second.
 
 import { nodeVersionProblem } from './process/node-version.ts';
+import { permissionProblem } from './process/permission-model.ts';
 import { StopSignals } from './process/stop-signals.ts';
 
 const USAGE =
@@ -11,7 +12,7 @@ const [argument, request = ''] = process.argv.slice(2);
 const isOffline = argument === '--offline';
 const problem =
   argument === undefined || isOffline
-    ? nodeVersionProblem(process.versions.node)
+    ? (nodeVersionProblem(process.versions.node) ?? permissionProblem())
     : `a node takes ${USAGE}`;
 if (problem === undefined && isOffline) {
   const { runOffline } = await import('./process/offline/run-offline.ts');

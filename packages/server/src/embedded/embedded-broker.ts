@@ -50,17 +50,7 @@ export interface EmbeddedBroker extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/**
- * Starts a durable broker in this process, and resolves when it serves requests.
- * Rejects, holding nothing, if an option is invalid, the port is in use, or the directory is locked or
- * damaged.
- *
- * @example
- * ```ts
- * await using broker = await startBroker({ dir: './data' });
- * await broker.client.queue('orders').push([{ data: { id: 1 } }]);
- * ```
- */
+/** Implements `startBroker` of `queen-ts/embed`. */
 export async function startBroker(options: EmbeddedBrokerOptions): Promise<EmbeddedBroker> {
   checkCall('startBroker', options, OPTION_NAMES);
   const environment = environmentFor(options);

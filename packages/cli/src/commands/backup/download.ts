@@ -97,6 +97,7 @@ function standardOutput({ terminal, writeBytes, drainOut }: CliContext): Destina
 
 /** A file that gets its name when it is committed. */
 export async function newFile(path: string): Promise<Destination> {
+  refusePermissionModel();
   const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
   // It holds every tenant's messages.
   const handle = await open(partial, 'wx', 0o600).catch(({ code }: NodeJS.ErrnoException) => {
@@ -130,9 +131,17 @@ export async function newFile(path: string): Promise<Destination> {
 /** Syncs a file or directory. */
 export async function syncAndClose(handle: FileHandle): Promise<void> {
   try {
+    refusePermissionModel();
     // By descriptor: under Yarn's Plug'n'Play the methods of a handle throw.
     await promisify(fsync)(handle.fd);
   } finally {
     await handle.close();
   }
+}
+
+function refusePermissionModel(): void {
+  if (!('permission' in process)) return;
+  throw new CliError(
+    "cannot store a backup durably, because Node's permission model disables fsync: run the command without --permission and --permission-audit, also in NODE_OPTIONS",
+  );
 }
