@@ -115,6 +115,8 @@ export interface EdgeParts extends HotEdgeParts {
   readonly standby?: StandbyNode | undefined;
   /** What monitoring sees besides the replicated state. */
   readonly monitored?: MonitoredNode;
+  /** Aborts when the node is about to stop. A request that waits then responds as if its time were over. */
+  readonly stopping?: AbortSignal;
 }
 
 /**

@@ -115,7 +115,7 @@ export class MemberProcess implements Scheduler {
     await member.handOverEphemeral();
     this.#enter('closing');
     await member.handOver();
-    member.endPops();
+    member.endWaits();
     await this.pause(drainUs);
     await member.stop();
     this.#enter('exited');

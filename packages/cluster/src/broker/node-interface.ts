@@ -43,6 +43,10 @@ export interface NodeBroker extends Broker {
    * Rejects with `shutting_down` when the node is stopped first.
    */
   start(): Promise<ClusterIdentity>;
+  /** Lets `waitForAppends` resolve with false from now on, because the node is about to stop. */
+  endReadWaits(): void;
+  /** The same for the long polls that this node plans: they end with an empty result. */
+  endPops(): void;
   /** Which cluster versions this node and its peers support. */
   readonly versions: Pick<VersionGate, 'range' | 'supportedBy' | 'refusal'>;
   /** The leader's id; 0 when this node knows of no leader. */

@@ -44,6 +44,7 @@ export class LongPolls {
   readonly #wanted = new Map<string, Wanted>();
   /** For each long poll, the function that ends it. */
   readonly #waits = new Set<() => void>();
+  #hasEnded = false;
 
   constructor(parts: LongPollParts) {
     this.#parts = parts;
@@ -64,7 +65,7 @@ export class LongPolls {
     { deadlineUs, signal }: { readonly deadlineUs: number; readonly signal: CancelSignal },
   ): Promise<T | undefined> {
     const restUs = deadlineUs - this.#parts.clock.monotonicUs();
-    if (signal.aborted || restUs <= 0) return Promise.resolve(undefined);
+    if (this.#hasEnded || signal.aborted || restUs <= 0) return Promise.resolve(undefined);
     const wanted = this.#wantedOf(watch);
     return new Promise((resolve, reject) => {
       const end = (): void => {
@@ -103,8 +104,9 @@ export class LongPolls {
     });
   }
 
-  /** Ends all long polls with an empty result. */
+  /** Ends all long polls, also later ones, with an empty result. */
   endAll(): void {
+    this.#hasEnded = true;
     for (const giveUp of this.#waits) giveUp();
   }
 

@@ -322,7 +322,7 @@ describe('a member that stops', () => {
     expect(old.local.isLeader).toBe(false);
     const { leader } = cluster;
     expect(leader).not.toBe(old);
-    old.endPops();
+    old.endWaits();
     expect(expectKind(await cluster.finish(waiting), 'pop').claims).toEqual([]);
     await cluster.finish(old.stop());
     expect(statusOf(await cluster.finish(cluster.push(leader, 'a')))).toBe(0);

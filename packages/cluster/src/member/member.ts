@@ -253,9 +253,10 @@ export class Member {
     return this.ephemeral.queues.handover.leave();
   }
 
-  /** Ends the waiting long polls with an empty result, and releases any claims made for them. */
-  endPops(): void {
-    this.#members?.endPops();
+  /** Ends the long polls and reads that wait, as if their time were over, and releases any claims made for them. */
+  endWaits(): void {
+    this.local.endReadWaits();
+    (this.#members ?? this.local).endPops();
     this.ephemeral.queues.endPops();
   }
 

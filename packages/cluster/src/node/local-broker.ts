@@ -241,6 +241,15 @@ export class LocalBroker implements NodeBroker {
     return this.#loop.appendWatch.wait(marks, options);
   }
 
+  endReadWaits(): void {
+    this.#loop.appendWatch.endAll();
+  }
+
+  endPops(): void {
+    this.#loop.plans.endParked();
+    this.#parts.lifecycle.deferPump();
+  }
+
   encrypts(queue: string, tenant?: string): boolean {
     return this.#parts.replica.engine.encrypts(queue, tenant);
   }

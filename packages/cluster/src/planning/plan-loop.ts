@@ -64,6 +64,7 @@ export class PlanLoop {
   readonly #parts: PlanLoopParts;
   readonly #queue: CommandQueue;
   readonly #parked: ParkedPops;
+  #endsParked = false;
   readonly #planner: Planner;
   readonly #loading: LoadingPops;
   readonly #guard: CycleGuard;
@@ -173,8 +174,9 @@ export class PlanLoop {
     this.#armDeadlines();
   }
 
-  /** Ends all parked pops as if their deadline had passed. */
+  /** Ends all parked pops as if their deadline had passed, and from now on those that a cycle parks. */
   endParked(): void {
+    this.#endsParked = true;
     this.#parkedOver(this.#parked.drain());
   }
 
@@ -199,6 +201,7 @@ export class PlanLoop {
       const buffer = sharedEntries?.ring.allocate(this.#planner.payloadSizeHint());
       this.#planCycle(this.#parts.leadership.clock, buffer);
       if (buffer !== undefined) sharedEntries!.ring.release(buffer);
+      if (this.#endsParked) this.endParked();
       driver.pump();
       // A costly cycle may produce no entry, and then no disk write ends this loop: yield to I/O.
       if (this.#planner.isCostly) break;

@@ -46,6 +46,7 @@ export class AppendWatch {
   readonly #jobWaits = new Set<Wait>();
   readonly #jobs = new JobWatch();
   #isScheduled = false;
+  #hasEnded = false;
 
   constructor(parts: AppendWatchParts) {
     this.#parts = parts;
@@ -64,7 +65,7 @@ export class AppendWatch {
    */
   async wait(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     const { scheduler, view } = this.#parts;
-    if (options.signal.aborted || options.waitUs <= 0) return false;
+    if (this.#hasEnded || options.signal.aborted || options.waitUs <= 0) return false;
     const now = view();
     if (hasHandedOver(now)) throw handedOver();
     const jobMark = marks.find((mark) => 'jobs' in mark);
@@ -112,8 +113,9 @@ export class AppendWatch {
     });
   }
 
-  /** Ends all waits, so that their fetches respond with what they have. */
+  /** Ends all waits, also later ones, so that their reads respond with what they have. */
   endAll(): void {
+    this.#hasEnded = true;
     for (const wait of [...this.#waits, ...this.#jobWaits]) wait.end(false);
   }
 

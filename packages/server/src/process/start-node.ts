@@ -67,7 +67,7 @@ import { addBackup } from '../metrics/backup.ts';
 /** How long requests in flight may take once the node stops; less than its watchdog allows. */
 const CLOSE_GRACE_MS = 8_500;
 
-/** How long a stopping member waits for the requests that it has forwarded. */
+/** How long a stopping node still serves the requests in flight. */
 const DRAIN_MS = 4_000;
 
 /** Descriptors of a worker thread's event loop and listener. */
@@ -192,6 +192,7 @@ interface OpenOptions extends NodeOptions {
 interface NodeParts extends OpenOptions {
   readonly directory: DataDirectory;
   readonly disk: DiskWatch;
+  readonly stopping: AbortController;
   readonly rng: SystemRng;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -222,7 +223,8 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
     onSnapshotTooLarge: ({ code, message: reason }) =>
       log.error({ code, reason }, 'this member cannot catch up'),
   });
-  const parts = { ...options, directory, disk, rng, scheduler, clock: SYSTEM_CLOCK };
+  const stopping = new AbortController();
+  const parts = { ...options, directory, disk, stopping, rng, scheduler, clock: SYSTEM_CLOCK };
   let member: Member;
   let standby: Standby | undefined;
   try {
@@ -282,6 +284,7 @@ function edgeOf(config: Config, member: Member, parts: NodeParts): Edge {
     accessControl: parts.accessControl,
     sharedLimits: server instanceof EdgeThreads ? server.sharedLimits : undefined,
     monitored: monitoredNode(config, member, parts),
+    stopping: parts.stopping.signal,
   });
   standby?.attach(edge);
   return edge;
@@ -305,8 +308,7 @@ async function serve(
   const running = new AbortController();
   const stopWatchers = (): void => (running.abort(), watchers.forEach((it) => it.stop()));
   let kafka: KafkaListener | undefined;
-  const stop = (): Promise<void> =>
-    stopNode(config, member, { ...parts, kafka }).finally(stopWatchers);
+  const stop = (): Promise<void> => stopNode(member, { ...parts, kafka }).finally(stopWatchers);
   const registry = registryOf(edge, member, parts);
   let stopped: Promise<void> | undefined;
   const giveUp = (): void => {
@@ -415,21 +417,20 @@ function monitoredNode(config: Config, member: Member, parts: NodeParts): Monito
   };
 }
 
-async function stopNode(config: Config, member: Member, parts: NodeParts): Promise<void> {
+async function stopNode(member: Member, parts: NodeParts): Promise<void> {
   const { server, directory, disk } = parts;
   parts.tls.close();
   if (parts.standby !== undefined) await parts.standby.stop();
   // The handover runs while this node still serves, so its clients find their messages on the new owners.
   await member.handOverEphemeral();
-  // The listener closes first. Parked pops then get their responses, which lets their connections close.
+  // The listener closes first. Waiting requests then get their responses, which lets their connections close.
   const closed = Promise.all([server.close(CLOSE_GRACE_MS), parts.kafka?.close(CLOSE_GRACE_MS)]);
   await disk.stop();
   await member.handOver();
-  member.endPops();
-  // Requests in flight go to the next leader, for as long as this node can still forward them.
-  if (config.cluster !== undefined) {
-    await Promise.race([closed, pause(DRAIN_MS, undefined, { ref: false })]);
-  }
+  parts.stopping.abort();
+  member.endWaits();
+  // Requests in flight may still read the state, and go to the next leader.
+  await Promise.race([closed, pause(DRAIN_MS, undefined, { ref: false })]);
   await member.stop();
   await closed;
   await directory.close();

@@ -2,6 +2,7 @@
 
 import type { NodeId, NodeView } from '@queen-ts/cluster';
 import { BrokerError, shown } from '@queen-ts/protocol';
+import { addAbortListener } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { z } from 'zod';
 import { deadlineIn } from '../../edge.ts';
@@ -29,11 +30,12 @@ export function change(
   const {
     admin,
     clock,
+    stopping,
     config: { promoteLagEntriesMax },
   } = edge;
   const deadlineUs = deadlineIn(edge, query.timeoutMs);
-  return refusable(async () => {
-    await run(new Changer({ admin, clock, promoteLagEntriesMax, deadlineUs }));
+  return refusable(edge, async () => {
+    await run(new Changer({ admin, clock, promoteLagEntriesMax, deadlineUs, stopping }));
     return { ok: true, membership: await membershipOf(edge) } as const;
   });
 }
@@ -59,17 +61,24 @@ export async function transfer(edge: Edge, to: NodeId | 0, timeoutMs: number): P
   for (;;) {
     const { leaderId, term } = admin.view();
     if (leaderId !== 0 && term > before.term) return leaderId;
-    if (clock.monotonicUs() >= deadlineUs) {
+    if (clock.monotonicUs() >= deadlineUs || edge.stopping?.aborted === true) {
       throw new BrokerError('outcome_unknown', 'timed out waiting for the new leader');
     }
     await pause(POLL_MS);
   }
 }
 
-/** Runs a change; a refusal becomes a 409, a time-out a 504: it may still complete. */
-export async function refusable<T>(run: () => Promise<T>): Promise<T | Refusal> {
+/** Runs a change; a refusal becomes a 409, a time-out or the stop of this node a 504: it may still complete. */
+export async function refusable<T>(
+  { stopping }: Edge,
+  run: () => Promise<T>,
+): Promise<T | Refusal> {
+  const stopped = Promise.withResolvers<never>();
+  const message = 'this node is shutting down, and the outcome is unknown: ask another member';
+  const giveUp = (): void => stopped.reject(new BrokerError('outcome_unknown', message));
+  const listener = stopping && addAbortListener(stopping, giveUp);
   try {
-    return await run();
+    return await Promise.race([run(), stopped.promise]);
   } catch (error) {
     if (error instanceof ChangeRefused) {
       return new Reply(409, { error: error.message, code: error.code });
@@ -78,6 +87,8 @@ export async function refusable<T>(run: () => Promise<T>): Promise<T | Refusal> 
       return new Reply(504, { error: error.message, code: 'timeout' });
     }
     throw error;
+  } finally {
+    listener?.[Symbol.dispose]();
   }
 }
 

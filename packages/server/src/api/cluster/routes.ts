@@ -199,7 +199,7 @@ export const CLUSTER_API = feature({ section: 'Cluster', scope: 'cluster', schem
       200: returns(schemas.TransferAnswer, { ok: true, leader: 2 }),
     },
     handle: ({ edge, query, body }) =>
-      refusable(async () => {
+      refusable(edge, async () => {
         const leader = await transfer(edge, (body?.to ?? 0) as NodeId | 0, query.timeoutMs);
         return { ok: true, leader } as const;
       }),

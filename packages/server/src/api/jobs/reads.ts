@@ -41,7 +41,8 @@ export async function awaitEnd(
     const found = await readState(edge, (view) => readJobsById(view, ids, true), from);
     const { open } = found;
     const waitUs = endUs - clock.monotonicUs();
-    if (open.length < Math.max(1, ids.length) || waitUs <= 0 || signal.aborted) return found;
+    const isOver = waitUs <= 0 || signal.aborted || edge.stopping?.aborted === true;
+    if (open.length < Math.max(1, ids.length) || isOver) return found;
     if (open.includes(0))
       await broker.waitForAppends([], {
         waitUs: Math.min(waitUs, UNADOPTED_WAIT_US),

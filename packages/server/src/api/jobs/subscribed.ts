@@ -45,6 +45,7 @@ export async function awaitSubscribed(
     let ends = await readEnds(edge, subscription, ids, 'leader');
     while (ends.jobs.length + ends.missing.length === 0) {
       if (subscription.error !== undefined) throw subscription.error;
+      if (edge.stopping?.aborted === true) break;
       if (subscription.isClosed) return undefined;
       if (subscription.due.length === 0 && !(await awaitDue(edge, subscription, endUs))) break;
       ends = await readEnds(edge, subscription, [], 'node');

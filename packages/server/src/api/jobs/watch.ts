@@ -69,7 +69,7 @@ class JobStream {
 
   /** Never rejects. After an error the client connects again, and gets it then. */
   async send(sink: Writable): Promise<void> {
-    const { clock, onInternalError } = this.#edge;
+    const { clock, onInternalError, stopping } = this.#edge;
     sink.on('close', () => this.#client.leave());
     try {
       let [sent, sentUs] = ['', 0];
@@ -80,7 +80,7 @@ class JobStream {
           sink.write(event === sent ? HEARTBEAT : sent === '' ? `retry: 1000\n${event}` : event);
           [sent, sentUs] = [event, this.#readUs];
         }
-        if (this.#status.hasEnded) return;
+        if (this.#status.hasEnded || stopping?.aborted === true) return;
         await this.#change;
         await this.#wait(this.#readUs + READ_GAP_US - clock.monotonicUs(), false);
         if (!sink.destroyed) await this.read();

@@ -149,7 +149,7 @@ export class MemoryHost {
       advance: (durationMs) => this.advance(durationMs),
       stop: async () => {
         for (const member of this.#members.toReversed()) {
-          member.endPops();
+          member.endWaits();
           await member.stop();
         }
       },

@@ -56,6 +56,8 @@ export interface ChangerParts {
   readonly promoteLagEntriesMax: number;
   /** Monotonic microseconds after which nothing more is begun. */
   readonly deadlineUs: number;
+  /** Nothing is tried again after it has aborted. */
+  readonly stopping?: AbortSignal | undefined;
 }
 
 /** Returns the next change that the leader's view needs, or undefined. Throws if the goal is impossible. */
@@ -156,14 +158,15 @@ export class Changer {
 
   /** Makes changes until the leader's view lacks nothing, and that is committed. */
   async #supply(lack: Lack): Promise<void> {
-    const { clock, deadlineUs } = this.#parts;
+    const { clock, deadlineUs, stopping } = this.#parts;
     let doubt: BrokerError | undefined;
     for (;;) {
       const failure = await this.#attempt(lack);
       if (failure === undefined) return;
       if (failure instanceof BrokerError && failure.code === 'outcome_unknown') doubt ??= failure;
       // An attempt with an unknown outcome may still commit, whatever later attempts returned.
-      if (clock.monotonicUs() + RETRY_MS * 1000 >= deadlineUs) throw doubt ?? failure;
+      const isOver = clock.monotonicUs() + RETRY_MS * 1000 >= deadlineUs;
+      if (isOver || stopping?.aborted === true) throw doubt ?? failure;
       await pause(RETRY_MS);
     }
   }
