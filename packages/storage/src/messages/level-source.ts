@@ -1,12 +1,14 @@
 // The log in LevelDB as the store's source: it reads committed records, and deletes the prefix that was moved.
 // The end of that prefix is stored under the key (0, 1): a CRC-32 of the rest (4 bytes) and the index (8 bytes).
 
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { crc32 } from '@node-rs/crc32';
 
 import { readU64, viewOf, writeU64 } from '../big-endian.ts';
-import { corruption } from '../errors.ts';
+import { corruption, hasSystemCode } from '../errors.ts';
 import { BEYOND_KEY, HOLES_CHUNK, logKey, ORIGIN_INDEX } from '../log/keys.ts';
 import { trimTextLog } from '../log/leveldb/text-log.ts';
 import { WRITE_BUFFER_BYTES } from '../log/log-database.ts';
@@ -82,7 +84,8 @@ export class LevelSource implements SourceLog {
     const index = hasRoom ? await this.#stepEnd(indexMax) : indexMax;
     const keptBytes = await this.storedBytes(index, Number.MAX_SAFE_INTEGER - 1);
     // The table in which the prefix ends is rewritten before its space is free.
-    if (freeBytes <= Math.min(keptBytes, WRITE_BUFFER_BYTES)) return false;
+    const isTight = freeBytes <= Math.min(keptBytes, WRITE_BUFFER_BYTES);
+    if (isTight && freeBytes <= (await largestTableBytes(this.#parts.path))) return false;
     const logBytes = keptBytes + (await this.storedBytes(this.droppedIndex, index));
     const mayRewrite = logBytes <= REWRITE_BYTES_MAX && hasRoom;
     const isDeleted = await (mayRewrite
@@ -171,6 +174,20 @@ export class LevelSource implements SourceLog {
       throw latch.trip(`deleting the prefix of ${path}`, error);
     }
   }
+}
+
+/** The size of the largest table in a log's directory. LevelDB may delete one at any time. */
+async function largestTableBytes(path: string): Promise<number> {
+  let largest = 0;
+  for (const name of await readdir(path)) {
+    if (!name.endsWith('.ldb')) continue;
+    try {
+      largest = Math.max(largest, (await stat(join(path, name))).size);
+    } catch (error) {
+      if (!hasSystemCode(error, 'ENOENT')) throw error;
+    }
+  }
+  return largest;
 }
 
 /** @param keys the index and the chunk number of each key. */
