@@ -168,3 +168,35 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
     expect(rest?.messages).toHaveLength(48);
   });
 });
+
+describe.skipIf(obstacle !== undefined)(
+  nameOrSkip('a small disk that has filled', obstacle),
+  () => {
+    it.for([300, 64])('of %i MiB lets the node restart and work off its backlog', async (size) => {
+      const process = (broker = await BrokerProcess.launch({
+        env: { QUEEN_RAFT_DISK_HIGH_PCT: '85', QUEEN_RAFT_DISK_LOW_PCT: '80' },
+        fillDataDir: async (dir) => void (disk = await MemoryDisk.mount(dir, size * MEBIBYTE)),
+      }));
+      const items = [{ queue: 'q', payload: incompressible(MEBIBYTE / 2) }];
+      let backlog = 0;
+      while ((await process.client.post('/api/v1/push', { items })).status === 201) backlog += 1;
+      await process.kill();
+      await fillFile(join(process.dataDir, 'filler'), size * MEBIBYTE);
+
+      for (const left of [Math.floor(backlog / 2), 0]) {
+        await process.start();
+        for (; backlog > left; backlog -= 1) {
+          const [message] = (await process.client.pop('q', { batch: 1 }))!.messages;
+          const { transactionId, partitionId, leaseId } = message!;
+          const ack = { transactionId, partitionId, leaseId, status: 'completed' };
+          const acked = await process.client.post('/api/v1/ack', ack);
+          expect(JSON.parse(acked.text)).toMatchObject([{ success: true }]);
+        }
+        await process.kill();
+      }
+      await process.start();
+      await process.client.deleteQueue('q');
+      await untilPushIs(process, 201, ROOM_AGAIN_MS);
+    });
+  },
+);

@@ -1,5 +1,6 @@
 // Removed data leaves a small file system: a tmpfs as the data directory of a real process.
 
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
@@ -58,8 +59,9 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a full disk of 400 MiB', obs
     await broker.client.deleteQueue('deleted');
     await expect.poll(() => push([{ queue: 'probe', payload: 1 }]), A_MINUTE).toBe(201);
     const keptBytes = rounds * kept * 65_536;
+    const reserve = join(broker.dataDir, 'reserve');
     await expect
-      .poll(() => disk.usedBytes(), A_MINUTE)
+      .poll(async () => (await disk.usedBytes()) - (await stat(reserve)).size, A_MINUTE)
       .toBeLessThan(1.1 * keptBytes + 16 * MEBIBYTE);
     await expectNumbered(broker.client, 'kept', rounds * kept);
   });

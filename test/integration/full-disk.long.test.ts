@@ -1,12 +1,14 @@
 // A disk that fills up under load: a small tmpfs as the data directory of a real process. The process
-// must end by itself and say why, refuse to start while there is no room, and have everything it
-// answered once there is.
+// must end by itself and say why, refuse to start while there is neither room nor a reserve, and have
+// everything it answered once there is.
 
 import { SeededRng } from '@queen-ts/base';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import type { Exit } from '../support/broker-process.ts';
-import { MemoryDisk } from '../support/memory-disk.ts';
+import { fillFile, MemoryDisk } from '../support/memory-disk.ts';
 import { findObstacle, nameOrSkip } from '../support/mount.ts';
 import { PushJournal } from '../support/push-journal.ts';
 import { pushUntilNoResponse, readEverything } from '../support/push-load.ts';
@@ -33,10 +35,10 @@ describe.skipIf(obstacle !== undefined)(
   nameOrSkip(`a broker whose disk is full (QUEEN_TEST_SEED=${SEED})`, obstacle),
   () => {
     it.each([
-      { where: 'an append', sizeBytes: 6_291_456, payloadCharactersMax: 6000 },
-      // Larger than the write-ahead file may grow, smaller than that and the table made of it.
-      { where: 'a new table', sizeBytes: 48_234_496, payloadCharactersMax: 60_000 },
-    ])('ends at $where and comes back with everything it answered', async (kind) => {
+      { where: 'small pushes', sizeBytes: 6_291_456, payloadCharactersMax: 6000 },
+      // Large enough for a reserve, and for moves to segments.
+      { where: 'large pushes', sizeBytes: 48_234_496, payloadCharactersMax: 60_000 },
+    ])('ends under $where and comes back with everything it answered', async (kind) => {
       const journal = new PushJournal();
       // The gate would refuse messages long before the disk is full.
       const env = { QUEEN_RAFT_DISK_HIGH_PCT: '100', QUEEN_RAFT_DISK_LOW_PCT: '100' };
@@ -57,6 +59,8 @@ describe.skipIf(obstacle !== undefined)(
       expect(journal.answeredBatches).toBeGreaterThan(20);
       expect(journal.batchesInDoubt).toBe(CONNECTIONS);
 
+      await rm(join(process.dataDir, 'reserve'), { force: true });
+      await fillFile(join(process.dataDir, 'filler'), kind.sizeBytes);
       await expectRefusal(process);
       await expectRefusal(process);
       await disk.resize(ROOMY_BYTES);

@@ -51,6 +51,8 @@ import { startThread } from '../threads/start-thread.ts';
 import { BreakableLoading } from './breakable-loading.ts';
 import { openDataVersion } from './data-version.ts';
 import { newClusterIdentity } from './genesis.ts';
+import { writeBufferBytesOn } from '../system/disk-reserve.ts';
+import { readDiskRoom } from '../system/disk-watch.ts';
 import { StartRefusal } from '../system/refusal.ts';
 import type { SystemRng } from '../system/system.ts';
 import { VERSION } from '../system/version.ts';
@@ -122,7 +124,13 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
   const cacheBytes = entryCacheBytesOf(config);
   // V8 does not count the shared part of the cache.
   if (rings !== undefined) addBallast(cacheBytes * SHARED_CACHE_SHARE);
-  const writeBufferBytes = Math.min(fitted(config, WRITE_BUFFER_BYTES), SMALL_WRITE_BUFFER_BYTES);
+  // The watch of the disk reports a size that cannot be read.
+  const room = await readDiskRoom(directory.path).catch(() => ({ usedBytes: 0, freeBytes: 0 }));
+  const writeBufferBytes = Math.min(
+    fitted(config, WRITE_BUFFER_BYTES),
+    SMALL_WRITE_BUFFER_BYTES,
+    writeBufferBytesOn(room.usedBytes + room.freeBytes),
+  );
   const growthBytes = Math.max(STORE_GARBAGE_BYTES / 8, fitted(config, STORE_GARBAGE_BYTES));
   const startStoreThread = (): ReturnType<typeof startThread> => {
     // The thread pauses between moves, and frees its memory by exiting.

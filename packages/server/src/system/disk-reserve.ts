@@ -4,14 +4,20 @@
 
 import { isError } from '@queen-ts/base';
 import { openSyncable } from '@queen-ts/storage';
-import { rm, stat } from 'node:fs/promises';
+import { rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Size of the reserve: twice the largest write-ahead file (`WRITE_BUFFER_BYTES` of storage). */
-export const RESERVE_BYTES = 64 * 1024 * 1024;
+/** The largest reserve: twice the largest write-ahead file (`WRITE_BUFFER_BYTES` of storage). */
+export const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A smaller reserve would be useless. */
-const RESERVE_BYTES_MIN = 4 * 1024 * 1024;
+/** The reserve takes this part of a small disk. */
+const RESERVE_SHARE = 0.1;
+
+/** The free space that a node needs to move and delete messages. The reserve is no smaller, and never takes it. */
+export const WORKING_BYTES = 8 * 1024 * 1024;
+
+/** Opening the log and deleting from it each write up to two tables, also after starts on a full disk have shrunk the reserve. */
+const WRITE_BUFFERS_A_RESERVE = 8;
 
 const RESERVE_FILE = 'reserve';
 const PIECE_BYTES = 1024 * 1024;
@@ -20,6 +26,17 @@ const PIECE_BYTES = 1024 * 1024;
 const MISSING_CODES: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'EACCES'];
 
 const FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
+
+/** The size of the reserve on a disk of `totalBytes`, which is 0 if the file system does not tell. */
+export function reserveBytesOn(totalBytes: number): number {
+  const shareBytes = totalBytes === 0 ? Infinity : Math.floor(totalBytes * RESERVE_SHARE);
+  return Math.min(RESERVE_BYTES_MAX, Math.max(WORKING_BYTES, shareBytes));
+}
+
+/** The largest write buffer with which the reserve of such a disk suffices to open the log. */
+export function writeBufferBytesOn(totalBytes: number): number {
+  return Math.floor(reserveBytesOn(totalBytes) / WRITE_BUFFERS_A_RESERVE);
+}
 
 /** The reserve of one data directory. */
 export class DiskReserve {
@@ -39,31 +56,24 @@ export class DiskReserve {
     }
   }
 
-  /** Deletes the file and returns its size. */
-  async free(): Promise<number> {
-    const size = await this.size();
+  async free(): Promise<void> {
     await rm(this.#path, { force: true });
-    return size;
   }
 
-  /**
-   * Creates the file, and returns whether there was enough space. An incomplete file is deleted, and one below 4 MiB
-   * is not created.
-   */
-  async take(sizeBytes: number): Promise<boolean> {
-    if (sizeBytes < RESERVE_BYTES_MIN) return false;
+  /** Lets the file grow to `sizeBytes`, unless it lacks less than a MiB. If the disk fills up meanwhile, it keeps its size. */
+  async growTo(sizeBytes: number): Promise<void> {
+    const size = await this.size();
+    if (sizeBytes - size < PIECE_BYTES) return;
     try {
-      await this.#write(sizeBytes);
-      return true;
+      await this.#append(sizeBytes - size);
     } catch (error) {
-      await rm(this.#path, { force: true });
-      if (hasCode(error, FULL_CODES)) return false;
-      throw error;
+      await (size === 0 ? this.free() : truncate(this.#path, size));
+      if (!hasCode(error, FULL_CODES)) throw error;
     }
   }
 
-  async #write(sizeBytes: number): Promise<void> {
-    const file = await openSyncable(this.#path, 'w');
+  async #append(sizeBytes: number): Promise<void> {
+    const file = await openSyncable(this.#path, 'a');
     try {
       // The content is not zeros, because some file systems allocate no space for those.
       const piece = Buffer.alloc(PIECE_BYTES, this.#path);

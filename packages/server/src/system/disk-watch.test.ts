@@ -7,8 +7,9 @@ import { createLog } from '../logging/log.ts';
 import { eventually } from '../testing/eventually.ts';
 import { DiskWatch, readDiskRoom, usedPart } from './disk-watch.ts';
 
-const RESERVE_BYTES = 8 * 1024 * 1024;
-const ROOMY = 1024 * 1024 * 1024;
+const MIB = 1024 * 1024;
+const RESERVE_BYTES = 16 * MIB;
+const ROOMY = 4096 * MIB;
 
 let directory: string;
 let lines: string[];
@@ -39,7 +40,6 @@ function newWatch(readRoom: (path: string) => Promise<typeof room> = async () =>
       { logLevel: 'info', logJson: true, nodeId: 1 },
       { write: (line) => void lines.push(line) },
     ),
-    reserveBytes: RESERVE_BYTES,
     readRoom(path) {
       readings += 1;
       return readRoom(path);
@@ -93,36 +93,36 @@ describe('the watch of a disk', () => {
 
 describe('the reserve', () => {
   test.each([
-    ['half of the disk is used', { usedBytes: ROOMY, freeBytes: ROOMY }, RESERVE_BYTES],
-    ['less is used', { usedBytes: ROOMY * 0.9, freeBytes: ROOMY }, 0],
-    ['the gate is closed', { usedBytes: ROOMY * 9, freeBytes: ROOMY }, 0],
-    [
-      'it would fill up the disk',
-      { usedBytes: RESERVE_BYTES * 3, freeBytes: RESERVE_BYTES * 3 },
-      0,
-    ],
-  ])('is looked at when %s', async (_, now, size) => {
-    room = now;
+    ['half of a large disk is used', 4096, 4096, 64],
+    ['less of it is used', 4000, 4096, 0],
+    ['a small disk is empty', 0, 300, 30],
+    ['the gate is closed', 270, 30, 15],
+    ['the node needs the rest to make room', 292, 8, 0],
+  ])('has its size when %s', async (_, usedMib, freeMib, sizeMib) => {
+    room = { usedBytes: usedMib * MIB, freeBytes: freeMib * MIB };
     await watch.start(tell);
-    expect(await reserveSize()).toBe(size);
+    expect(await reserveSize()).toBe(sizeMib * MIB);
   });
 
-  test('is given up before the log is opened when there is no room, half of it taken again', async () => {
-    await writeFile(join(directory, 'reserve'), Buffer.alloc(RESERVE_BYTES));
-    room = { usedBytes: ROOMY, freeBytes: RESERVE_BYTES - 1 };
+  test.each([
+    ['an even', RESERVE_BYTES],
+    ['an odd', RESERVE_BYTES + 1],
+  ])('of %s size is given up on a full disk, and half of it taken again', async (_, size) => {
+    await writeFile(join(directory, 'reserve'), Buffer.alloc(size));
+    room = { usedBytes: ROOMY, freeBytes: 0 };
     await watch.makeRoom();
     expect(await reserveSize()).toBe(0);
     expect(lines.join('')).toContain('released the reserve');
+    room = { usedBytes: ROOMY - size, freeBytes: size };
     await watch.start(tell);
     expect(await reserveSize()).toBe(RESERVE_BYTES / 2);
   });
 
-  test('of an odd size, as a kill leaves it, is halved as well', async () => {
-    await writeFile(join(directory, 'reserve'), Buffer.alloc(RESERVE_BYTES + 1));
-    room = { usedBytes: ROOMY, freeBytes: 0 };
-    await watch.makeRoom();
+  test('grows back with the room', async () => {
+    await writeFile(join(directory, 'reserve'), Buffer.alloc(MIB));
+    room = { usedBytes: 80 * MIB, freeBytes: 80 * MIB };
     await watch.start(tell);
-    expect(await reserveSize()).toBe(RESERVE_BYTES / 2);
+    expect(await reserveSize()).toBe(RESERVE_BYTES);
   });
 
   test('is kept by a start with room enough', async () => {

@@ -3,7 +3,7 @@
 import type { DiskGate } from '@queen-ts/cluster';
 import { readDiskSpace } from '@queen-ts/storage';
 import type { Logger } from 'pino';
-import { DiskReserve, RESERVE_BYTES } from './disk-reserve.ts';
+import { DiskReserve, RESERVE_BYTES_MAX, reserveBytesOn, WORKING_BYTES } from './disk-reserve.ts';
 
 /** The bounds of the interval between checks, in milliseconds. */
 const LOOK_MS = { MIN: 25, MAX: 1000 } as const;
@@ -11,8 +11,8 @@ const LOOK_MS = { MIN: 25, MAX: 1000 } as const;
 /** The next check comes before writes at this rate could fill the disk. */
 const FILL_BYTES_PER_MS = 2 * 1024 * 1024;
 
-/** The reserve is created once this fraction of the disk is used. Until then the disk cannot fill up too quickly. */
-const RESERVE_FROM_USED = 0.5;
+/** The reserve is created once this fraction of the disk is used, or the rest could fill up between two checks. */
+const RESERVE_FROM = { USED: 0.5, FREE_BYTES: FILL_BYTES_PER_MS * LOOK_MS.MAX } as const;
 
 /** Room as the file system gives it to this user, in bytes. */
 export interface DiskRoom {
@@ -39,17 +39,13 @@ export interface DiskWatchParts {
   readonly log: Logger;
   /** Default: {@link readDiskRoom}. */
   readonly readRoom?: (path: string) => Promise<DiskRoom>;
-  /** Default: {@link RESERVE_BYTES}. */
-  readonly reserveBytes?: number;
 }
 
 /** The disk of one node. */
 export class DiskWatch {
   readonly #parts: DiskWatchParts;
   readonly #reserve: DiskReserve;
-  readonly #reserveBytes: number;
   #room: DiskRoom = { usedBytes: 0, freeBytes: 0 };
-  #freedBytes = 0;
   #tell: (used: number) => void = () => {};
   #isUnreadable = false;
   #wasClosed = false;
@@ -60,7 +56,6 @@ export class DiskWatch {
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
     this.#reserve = new DiskReserve(parts.dataDirectory);
-    this.#reserveBytes = parts.reserveBytes ?? RESERVE_BYTES;
   }
 
   /** What the watch reports to. */
@@ -77,14 +72,12 @@ export class DiskWatch {
   async makeRoom(): Promise<void> {
     const { dataDirectory, log } = this.#parts;
     const readRoom = this.#parts.readRoom ?? readDiskRoom;
-    if ((await this.#reserve.size()) === 0) return;
+    const freedBytes = await this.#reserve.size();
+    if (freedBytes === 0) return;
     const { freeBytes } = await readRoom(dataDirectory);
-    if (freeBytes >= this.#reserveBytes) return;
-    this.#freedBytes = await this.#reserve.free();
-    log.warn(
-      { freedBytes: this.#freedBytes },
-      'disk full: released the reserve file to open the log',
-    );
+    if (freeBytes >= RESERVE_BYTES_MAX) return;
+    await this.#reserve.free();
+    log.warn({ freeBytes, freedBytes }, 'little disk space: released the reserve to open the log');
   }
 
   /**
@@ -93,9 +86,6 @@ export class DiskWatch {
    */
   async start(tell: (used: number) => void): Promise<void> {
     this.#tell = tell;
-    // Half of the freed space stays free for the acks and deletions that make room. The rest is reserved for the next
-    // start.
-    if (this.#freedBytes > 0) await this.#reserve.take(Math.floor(this.#freedBytes / 2));
     await this.#look();
     this.#arm();
   }
@@ -137,11 +127,11 @@ export class DiskWatch {
   }
 
   async #keepReserve(): Promise<void> {
-    const size = this.#reserveBytes;
-    const isTime = usedPart(this.#room) >= RESERVE_FROM_USED && !this.#parts.gate.isClosed;
-    // Creating the reserve must not itself close the gate.
-    const hasRoom = this.#room.freeBytes > size * 4;
-    if (!isTime || !hasRoom || (await this.#reserve.size()) >= size) return;
-    await this.#reserve.take(size);
+    const { usedBytes, freeBytes } = this.#room;
+    if (usedPart(this.#room) < RESERVE_FROM.USED && freeBytes >= RESERVE_FROM.FREE_BYTES) return;
+    // Half of the room stays free for the acks and deletions that make more.
+    const roomBytes = freeBytes + (await this.#reserve.size());
+    const spareBytes = Math.min(Math.floor(roomBytes / 2), roomBytes - WORKING_BYTES);
+    await this.#reserve.growTo(Math.min(reserveBytesOn(usedBytes + freeBytes), spareBytes));
   }
 }
