@@ -292,3 +292,39 @@ test('a member that is added gets its share', async () => {
   expect(await wipes(cluster)).toBe(0);
   movements.push({ event: 'member added', held, lost: 0, moved: held, redelivered: 0 });
 });
+
+test.for([
+  { what: 'to the owner', directions: [[0, 1]] },
+  { what: 'from the owner', directions: [[1, 0]] },
+  {
+    what: 'in both directions',
+    directions: [
+      [0, 1],
+      [1, 0],
+    ],
+  },
+])('no request fails when the link between the followers goes silent $what', async (link) => {
+  const cluster = await found({ hasRelays: true });
+  const leader = await cluster.electedLeader();
+  const followers = cluster.members.filter((id) => id !== leader);
+  const [at, far] = followers.map((id) => cluster.member(id)) as [MemberProcess, MemberProcess];
+  const numbers = Array.from({ length: PARTITION_COUNT }, (_, n) => n);
+  const pushAll = async (member: MemberProcess, from: number): Promise<void> => {
+    const statuses = await Promise.all(numbers.map((n) => push(member, `p${n}`, [from + n])));
+    expect(new Set(statuses)).toEqual(new Set([201]));
+  };
+  for (const [from, to] of link.directions) cluster.links.block(followers[from!]!, followers[to!]!);
+  await Promise.all([pushAll(at, 0), pushAll(far, PARTITION_COUNT)]);
+  const { client } = at;
+  const path = `/api/v1/ephemeral/queues/${QUEUE}/depth?allNodes=true`;
+  expect((await client.request('GET', path)).status).toBe(200);
+
+  // The handover crosses the same link.
+  expect(await cluster.terminate(far.id)).toBe(0);
+  const stored = (await drain(at, 'g')).map(({ payload }) => payload.n);
+  expect(stored.toSorted((a, b) => a - b)).toEqual([
+    ...numbers,
+    ...numbers.map((n) => n + PARTITION_COUNT),
+  ]);
+  expect(await wipes(cluster)).toBe(0);
+});

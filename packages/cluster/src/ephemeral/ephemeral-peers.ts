@@ -1,9 +1,10 @@
-// Sends ephemeral calls to a member, or to the owner of a partition. A call makes one hop at most: its receiver serves or rejects it.
+// Sends ephemeral calls to a member, or to the owner of a partition. The member that a call is for serves or rejects it.
 
-import type { Clock } from '@queen-ts/base';
+import type { Clock, Rng } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker/broker.ts';
+import { mintRequestId } from '../member/shared-call.ts';
 import { CALL, callPeer } from '../transport/calls/peer-calls.ts';
 import type { CallTransport } from '../transport/calls/peer-calls.ts';
 import { PeerRequestError } from '../transport/transport.ts';
@@ -19,6 +20,7 @@ export interface EphemeralPeersParts {
   readonly ownership: Ownership;
   readonly counters: EphemeralCounters;
   readonly clock: Clock;
+  readonly rng: Rng;
   /** Undefined for a standalone node. */
   readonly transport: CallTransport | undefined;
   /** Serves a call of this node to itself. */
@@ -67,7 +69,10 @@ export class EphemeralPeers {
     const { self, transport, ownership, counters } = this.#parts;
     if (member === self) return (await this.#parts.serve(call, signal)) as T;
     if (transport === undefined) throw unowned();
-    const body: EphemeralRequest = { view: ownership.view, call };
+    const body: EphemeralRequest = {
+      view: ownership.view,
+      call: withRequestId(call, this.#parts.rng),
+    };
     counters.forwardedTotal += 1;
     const isAwaited = call.op === 'push' || call.op === 'ack';
     if (isAwaited) this.#countAwaited(member, 1);
@@ -130,6 +135,20 @@ export class EphemeralPeers {
     const owner = this.#parts.ownership.ownerOf(place);
     if (owner === undefined) throw unowned();
     return owner;
+  }
+}
+
+/** A write needs an id even if its client has sent no key, because the transport may repeat it. */
+function withRequestId(call: EphemeralCall, rng: Rng): EphemeralCall {
+  switch (call.op) {
+    case 'push':
+    case 'ack':
+    case 'delete':
+    case 'reset':
+    case 'deleteTenant':
+      return call.requestId === undefined ? { ...call, requestId: mintRequestId(rng) } : call;
+    default:
+      return call;
   }
 }
 

@@ -142,6 +142,7 @@ export class EphemeralQueues {
     const shared = { self, host, local, repeats, ownership, counters, clock };
     const peers = new EphemeralPeers({
       ...shared,
+      rng,
       transport,
       serve: (call, signal) => this.service.serve(self, call, signal),
     });
@@ -191,7 +192,7 @@ export class EphemeralQueues {
     const options = this.#hop(deadlineUs);
     const call = { op: 'push', push, requestId } as const;
     const isRepeat = await this.peers.atOwner(push, (owner) => this.peers.at(owner, call, options));
-    if (isRepeat !== true) this.counters.pushedTotal += count;
+    if (isRepeat !== true || requestId === undefined) this.counters.pushedTotal += count;
   }
 
   /** Pops messages; undefined when none arrived in time. Rejects with BrokerError. */

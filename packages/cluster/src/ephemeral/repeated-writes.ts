@@ -1,4 +1,4 @@
-// Results of ephemeral writes that had an `Idempotency-Key`, kept by the member that applied them. Like
+// Results of ephemeral writes that had an `Idempotency-Key` or came from another member, kept by the member that applied them. Like
 // the messages themselves they are in memory only. The keys of pushes are copied to members that take partitions over.
 
 import type { Clock } from '@queen-ts/base';

@@ -32,6 +32,7 @@ import type { ProcessFacts } from './membership-view.ts';
 import { PeerService } from './peer-service.ts';
 import { Places } from './places.ts';
 import type { Place } from './places.ts';
+import { Relay } from './relay.ts';
 import { HoldWriter } from '../recovery/hold-writer.ts';
 import { IncrementSource } from '../recovery/increment-source.ts';
 import { CALL, callPeer } from '../transport/calls/peer-calls.ts';
@@ -89,6 +90,7 @@ export class Member {
   readonly #digestCheck: DigestCheck | undefined;
   readonly #history: HistoryCheck | undefined;
   readonly #places: Places;
+  readonly #relay: Relay | undefined;
   readonly #watch: LeaderWatch;
   readonly #members: MemberBroker | undefined;
   readonly #service: PeerService;
@@ -109,12 +111,15 @@ export class Member {
     this.transport = options.openTransport?.(local);
     const { transport } = this;
     this.telemetry = options.telemetry;
-    this.reports = new MemberReports(transport);
+    const [self, leaderId] = [options.nodeId, (): NodeId | 0 => local.leaderId];
+    const relay = transport && new Relay({ self, leaderId, transport, clock, scheduler });
+    this.#relay = relay;
+    this.reports = new MemberReports(relay);
     this.admin = new ClusterAdmin({ local, transport, places: this.#places, clock, tickMs, facts });
     const { admin } = this;
     this.ephemeral = new EphemeralMember({
       local,
-      transport,
+      transport: relay,
       clock,
       scheduler: guardedScheduler(scheduler, (error) =>
         local.report({ site: 'background', work: 'ephemeral queues', error }),
@@ -145,7 +150,7 @@ export class Member {
         : new MemberBroker({ local, transport, watch, clock, scheduler, rng, limits, counters });
     this.broker = this.#members ?? local;
     this.#digestCheck =
-      transport && new DigestCheck({ ...options, local, transport, counters: this.digests });
+      relay && new DigestCheck({ ...options, local, transport: relay, counters: this.digests });
     const { entriesInFlightMax } = options.limits;
     this.#history =
       transport && new HistoryCheck({ ...options, local, transport, entriesInFlightMax });
@@ -179,7 +184,7 @@ export class Member {
           body: member!.local.isMirror === true ? { ...body, isMirror: true } : body,
           deadlineUs: options.clock.monotonicUs() + STORE_CALL_US,
         };
-        return (await callPeer(member!.transport!, to as NodeId, call)).value;
+        return (await callPeer(member!.#relay!, to as NodeId, call)).value;
       },
       peerVersions: {
         supportedVersion: (id) => member?.transport?.supportedVersion(id),
@@ -207,10 +212,7 @@ export class Member {
       },
       unreachable: (to) => local.unreachable(to),
       disconnected: (peer) => local.disconnected(peer),
-      request: (request) =>
-        request.kind === SNAPSHOT_REQUEST_KIND
-          ? this.#takeSnapshot(request)
-          : this.#service.respond(request),
+      request: (request) => this.#respond(request),
     });
     this.#dial();
     const { clusterId } = await local.start();
@@ -271,6 +273,13 @@ export class Member {
     await this.broker.stop();
     this.#cancelLinger();
     await this.transport?.stop();
+    this.#relay?.stop();
+  }
+
+  #respond(request: PeerRequest): Promise<Uint8Array> {
+    if (request.kind === SNAPSHOT_REQUEST_KIND) return this.#takeSnapshot(request);
+    if (request.kind !== CALL.RELAY) return this.#service.respond(request);
+    return this.#relay!.respond(request, (call) => this.#service.respond(call));
   }
 
   async #takeSnapshot(request: PeerRequest): Promise<Uint8Array> {

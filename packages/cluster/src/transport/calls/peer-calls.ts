@@ -46,6 +46,8 @@ export const CALL = {
   SEGMENTS: 17,
   /** Warns of a request that will block each member for a while. It has no body. */
   LONG_STEP: 18,
+  /** From version 9 on: carries a call between two followers through the leader (`member/relay.ts`). */
+  RELAY: 19,
 } as const;
 
 /** A write, prepared by the node that received it. */
