@@ -61,6 +61,8 @@ export class Core {
   electionCause: ElectionCause | undefined = 'start';
   /** Set while the connection to this term's leader has closed, and the leader was not heard since. */
   disconnected: { readonly leaderId: NodeId; ticks: number } | undefined;
+  /** Members whose connection has closed, and which have not heard this node's position since. */
+  readonly absent = new Set<NodeId>();
   /** Ticks since the persist in flight began or last made progress; 0 if none is in flight. */
   stalledTicks = 0;
   /** How many of `stalledTicks` a leader has shared with the other voters. */

@@ -8,6 +8,7 @@ import type { NodeId } from './node-id.ts';
 
 /** See `RaftNode.reportDisconnected`. */
 export function reportDisconnected(core: Core, id: NodeId): void {
+  core.absent.add(id);
   if (core.role === 'follower' && core.leaderId === id)
     core.disconnected ??= { leaderId: id, ticks: 0 };
 }

@@ -13,12 +13,16 @@ export function mayElect({ floor, inquiry }: Core, last: Position): boolean {
   return !isOlder(last, floor) && inquiry.allows(last);
 }
 
-/** Asks the members that have not answered since this node's start. */
+/**
+ * Asks the members that have not answered since this node's start. Without a leader, it also asks those that were
+ * away: one that returns with an older membership may not know this node, and so would not ask it.
+ */
 export function tickInquiry(core: Core): void {
-  const { inquiry, memberships } = core;
-  for (const to of inquiry.unanswered) {
-    if (memberOf(memberships.latest, to) !== undefined)
-      sendPosition(core, to, { wantsReply: true });
+  const { inquiry, absent, memberships } = core;
+  const tellsAbsent = core.leaderId === 0 && !core.isMirror;
+  for (const { id } of memberships.latest.members) {
+    if (inquiry.unanswered.has(id) || (tellsAbsent && absent.has(id)))
+      sendPosition(core, id, { wantsReply: true });
   }
   inquiry.tick();
 }
@@ -36,6 +40,7 @@ export function sendPosition(core: Core, to: NodeId, options: { wantsReply: bool
 
 /** Handles another member's position, in any role and of any term. */
 export function stepPosition(core: Core, message: PositionMessage): void {
+  core.absent.delete(message.from);
   if (isCredible(core, message)) learnPosition(core, message);
   const isVoter = memberOf(core.memberships.latest, message.from)?.role === 'voter';
   core.inquiry.answered(message.from, isVoter ? message.last : NO_POSITION);

@@ -60,6 +60,7 @@ const COMMANDS = [
   'snapshot',
   'snapshot-report',
   'unreachable',
+  'disconnected',
   'status',
   'log',
   'progress',
@@ -165,6 +166,10 @@ function runCommand(
       return reportSnapshot(cluster, args);
     case 'unreachable':
       return linksOf(first).forEach((l) => cluster.node(l.from).node.reportUnreachable(idOf(l.to)));
+    case 'disconnected':
+      return args
+        .flatMap(linksOf)
+        .forEach((l) => cluster.node(l.from).node.reportDisconnected(idOf(l.to)));
     case 'status':
       return (first === '' ? cluster.ids : idsOf(first)).forEach((id) => cluster.printStatus(id));
     case 'log':
