@@ -47,6 +47,7 @@ export type {
   LogStore,
   PayloadRange,
 } from './ports.ts';
+export { isOlder } from './position.ts';
 export type { Position } from './position.ts';
 export { Progress } from './progress.ts';
 export { majorityOf } from './quorum.ts';

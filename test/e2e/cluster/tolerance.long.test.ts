@@ -159,11 +159,22 @@ it('shows each cut link on every member, and tolerates a failure again once it i
     const { stdout } = await cli('doctor', '--url', follower.url);
     expect(stdout).toMatch(/quorum +warn +3 of 3 voters up, tolerates 0 failures/);
     expect(stdout).toContain(`no working link between nodes ${pair.join(' and ')}`);
-    expect(stdout).not.toMatch(/recover|no leader/);
+    expect(stdout).not.toMatch(/recover|no leader|upgrade/);
     expect(await metric(follower, 'queen_raft_tolerated_failures')).toBe(0);
     expect(await metric(follower, 'queen_raft_broken_links')).toBe(1);
     cluster.links.heal();
     await survive(roles[victim], roles[from]);
   }
   await verify();
+}, 600_000);
+
+it('names a member without its data, also when that member is asked', async () => {
+  const { cluster, until } = await start();
+  const wiped = cluster.member(3);
+  await cluster.kill(3);
+  await rm(wiped.dataDirectory, { recursive: true });
+  await wiped.start({ QUEEN_RAFT_JOIN: 'true' });
+  await until('the refusal', 3, ({ members }) => members[2]?.problem === 'identity_refused');
+  const { stdout } = await cli('doctor', '--url', wiped.url);
+  expect(stdout).toMatch(/2 of 3 voters up, tolerates 0 failures[^]*cluster replace 3/);
 }, 600_000);

@@ -154,6 +154,14 @@ test('a node that reaches nobody says that it may be cut off, and advises no rec
   expect(out).not.toContain('recover');
 });
 
+test('members that wait for the only complete log say so', async () => {
+  const { run, hostWith } = await start();
+  const behind = { problem: 'behind' };
+  const members = [behind, behind, DOWN].map((it, i) => ({ ...SOUND, nodeId: i + 1, ...it }));
+  const { out } = await run('doctor', hostWith({}, { ...NO_LEADER, members }));
+  expect(out).toMatch(/node 1, 2 missing committed entries[^]*wait for a member that has/);
+});
+
 test('a leader that cannot commit fails both commands, and no queue is asked for', async () => {
   const { run, hostWith } = await start();
   const host = hostWith({ problem: 'restored' }, { quorum: { canCommit: false } });

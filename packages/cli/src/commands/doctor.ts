@@ -87,7 +87,7 @@ function whyNoQueues({ leaderId, members, quorum }: ClusterMembers): string | un
   if (leaderId === 0) return 'needs a leader';
   if (quorum?.canCommit === false) return 'needs a leader that can commit';
   const self = members.find(({ local }) => local);
-  if (self === undefined) return 'this node is not a member yet: ask one that is';
+  if (self === undefined) return 'this node is not a member: ask one that is';
   const { problem } = self;
   return problem ? `this node is ${MEMBER_PROBLEMS[problem]}: ask another member` : undefined;
 }

@@ -48,9 +48,12 @@ function troublesOf(members: readonly MemberFacts[], { brokenLinks }: Quorum): s
 function outageOf({ leaderId, members }: ClusterMembers): string {
   if (leaderId !== 0) return 'the leader cannot commit';
   if (isStandby(members)) return 'no majority';
+  return reachesMajority(members) ? 'no leader' : 'no leader that this node can reach';
+}
+
+function reachesMajority(members: readonly MemberFacts[]): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
-  const reached = voters.filter(({ reachable }) => reachable);
-  return reached.length > voters.length / 2 ? 'no leader' : 'no leader that this node can reach';
+  return voters.filter(({ reachable }) => reachable).length > voters.length / 2;
 }
 
 function cureOfOutage({ leaderId, members, quorum }: ClusterMembers): string {
@@ -61,10 +64,13 @@ function cureOfOutage({ leaderId, members, quorum }: ClusterMembers): string {
     return (
       cureOf(members, quorum) ?? "An election should end this. If not, read the members' logs."
     );
-  return (
-    `If node ${away.nodeId} runs, ask it (${away.httpAddr}): this node may be cut off. ` +
-    'Otherwise start the missing members. Start one whose disk is lost on an empty directory, and ask again.'
-  );
+  const start =
+    'Start the missing members. Start one whose disk is lost on an empty directory, and ask again.';
+  if (!reachesMajority(members))
+    return `If node ${away.nodeId} runs, ask it (${away.httpAddr}): this node may be cut off. ${start}`;
+  return members.some(({ problem }) => problem === 'behind')
+    ? `The others wait for a member that has the committed entries. ${start}`
+    : start;
 }
 
 function cureOf(members: readonly MemberFacts[], { brokenLinks }: Quorum): string | undefined {

@@ -63,7 +63,7 @@ export const MEMBER_PROBLEMS: Readonly<Record<NonNullable<MemberFacts['problem']
   restored: 'back from an older copy of its data',
   cut_off: 'cut off from the leader',
   no_leader: 'without a leader',
-  behind: 'behind the leader',
+  behind: 'missing committed entries',
 };
 
 /** Names a pair of `quorum.brokenLinks`. */

@@ -1043,7 +1043,7 @@ export type MemberFacts = {
     'unreachable' | 'identity_refused' | 'restored' | 'cut_off' | 'no_leader' | 'behind' | null;
   catchUp?: CatchUp;
   link?: LinkStatus;
-  /** Whether it reports that its data directory is not the one that joined the cluster. */
+  /** Whether it or the leader reports that its data directory is not the one that joined the cluster. */
   identityRefused?: boolean;
   /** Why facts are missing. */
   error: string | null;

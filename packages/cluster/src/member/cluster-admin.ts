@@ -108,13 +108,11 @@ export class ClusterAdmin {
    */
   async health(timeoutUs: number): Promise<QuorumHealth> {
     const own = this.view();
-    const reports = await Promise.all(
-      own.members.map(({ nodeId, role }) =>
-        nodeId === own.nodeId
-          ? this.#report(timeoutUs)
-          : this.#reportOf(nodeId as NodeId, role, timeoutUs),
-      ),
-    );
+    const others = own.members.filter(({ nodeId }) => nodeId !== own.nodeId);
+    const reports = await Promise.all([
+      this.#report(timeoutUs),
+      ...others.map(({ nodeId, role }) => this.#reportOf(nodeId as NodeId, role, timeoutUs)),
+    ]);
     return quorumHealthOf(
       own,
       reports.filter((report) => report !== undefined),

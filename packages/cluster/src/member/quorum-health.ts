@@ -82,7 +82,8 @@ function problemOf(facts: {
 }): MemberProblem | undefined {
   const { member, view, leader, reports } = facts;
   if (view.isIdentityRefused || member.isIdentityRefused) return 'identity_refused';
-  if (leader === undefined) return view.isMirror === true ? undefined : 'no_leader';
+  if (leader === undefined && view.isMirror === true) return undefined;
+  if (leader === undefined) return view.floorIndex ? 'behind' : 'no_leader';
   if (view === leader) return undefined;
   if (member.hasLostEntries === true || lacksOwnAcks(reports, view)) return 'restored';
   // A learner does not call the others, but the leader calls only voters.

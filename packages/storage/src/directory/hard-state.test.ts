@@ -1,6 +1,6 @@
 // The vote file as a HardStateStore, and its order of writing, syncing and answering.
 
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -38,6 +38,16 @@ describeHardStateStoreContract('vote file', async () => {
 });
 
 describe('HardStateFile', () => {
+  it('keeps a floor beyond the body length that earlier releases read', async () => {
+    await withTemporaryDirectory(async (root) => {
+      const { store } = await openWrapped(root, (handle) => handle);
+      await store.save({ ...VOTE, floor: { index: 9, term: 2 } });
+      await store.close();
+      const copy = (await readFile(join(root, 'vote'))).subarray(4096);
+      expect([copy.readUInt16BE(10), copy.readUInt16BE(12)]).toEqual([24, 16]);
+    });
+  });
+
   it('resolves a save after both copies are written and synced, in this order', async () => {
     await withTemporaryDirectory(async (root) => {
       const calls: string[] = [];

@@ -2,6 +2,8 @@
 // contradicts its own: it must stop, say what to do, and keep every message.
 
 import { cp, rm } from 'node:fs/promises';
+import { SeededRng } from '@queen-ts/base';
+import { openDataDirectory } from '@queen-ts/storage';
 import { expect, it, onTestFinished } from 'vitest';
 import { makeDataDir } from '../../../support/broker-process.ts';
 import { MemberCluster } from '../harness/member-cluster.ts';
@@ -42,6 +44,22 @@ it('stops the survivor with the way out, which brings back every message', async
   expect(refusal).toMatch(/contradicts this node's: .*older copies.*queen-ts recover --dir/);
   expect(refusal).not.toMatch(/InvariantError|\n\s+at /);
   expect(await stored(others[1]!.client)).toEqual([...old, ...diverged]);
+
+  // A floor is reported, and does not keep the recovered node from leading.
+  const directory = await openDataDirectory({
+    path: survivor.dataDirectory,
+    nodeId: 1,
+    rng: new SeededRng(1),
+    schedule: () => () => {},
+    onFailure: () => {},
+  });
+  await directory.hardState.save({
+    ...directory.hardState.current,
+    floor: { index: 9000, term: 2_000_000 },
+  });
+  await directory.close();
+  const explained = await cli('recover', '--dir', survivor.dataDirectory);
+  expect(explained.stdout).toMatch(/Known missing: +up to index 9000/);
 
   expect(await cli('recover', '--dir', survivor.dataDirectory, '--yes')).toMatchObject({ code: 0 });
   await survivor.start({

@@ -41,6 +41,8 @@ interface RecoverReport {
   readonly lastTerm: number;
   readonly lastIndex: number;
   readonly commitIndex: number;
+  /** Present if another member has told this one of entries that it lacks. */
+  readonly missingUpToIndex?: number;
   readonly contents: Contents;
   /** Only with `--salvage`. */
   readonly damage?: readonly string[];
@@ -72,6 +74,11 @@ export function addRecover(program: Command, context: CliContext): void {
       ['Members', report.members.map(({ nodeId, role }) => `${nodeId} (${role})`).join(', ')],
       ['Last entry', `term ${report.lastTerm}, index ${report.lastIndex}`],
       ['Known committed', `up to index ${report.commitIndex}`],
+      [
+        'Known missing',
+        report.missingUpToIndex &&
+          `up to index ${report.missingUpToIndex}: another member had newer data`,
+      ],
       ...(report.damage ?? []).map((it) => ['Damaged', it] as const),
     ]);
     printLosses(out, report.lost ?? []);

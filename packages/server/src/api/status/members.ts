@@ -1,6 +1,6 @@
 // The facts of every member in one response. It needs no leader, and says what it could not learn.
 
-import type { MemberView, NodeView, QuorumHealth } from '@queen-ts/cluster';
+import type { MemberView, QuorumHealth } from '@queen-ts/cluster';
 import type { Edge } from '../../edge.ts';
 import { stateOf } from '../../metrics/raft-view.ts';
 import { isUnavailable, REPORT_TIMEOUT_US } from '../../monitoring/monitor.ts';
@@ -21,12 +21,18 @@ interface Probe {
 /** Asks all members at once. */
 export async function showMembers({ edge }: Call): Promise<Shown<typeof MemberFactsList>> {
   const own = edge.admin.view();
-  const [health, probes] = await Promise.all([
-    edge.admin.health(REPORT_TIMEOUT_US),
-    Promise.all(own.members.map(({ nodeId }) => probe(edge, nodeId))),
-  ]);
-  const { views, leader, problems, canCommit, toleratedFailures, needsRecovery } = health;
-  const nodesMissing = own.members
+  const probing = new Map(own.members.map(({ nodeId }) => [nodeId, probe(edge, nodeId)]));
+  const [health] = await Promise.all([edge.admin.health(REPORT_TIMEOUT_US), ...probing.values()]);
+  const { leader, problems, canCommit, toleratedFailures, needsRecovery } = health;
+  // A node that is behind or has lost its data may not know all members, not even itself.
+  const members = (leader ?? own).members.map((member) => {
+    const { raft, http } = own.members.find(({ nodeId }) => nodeId === member.nodeId) ?? member;
+    return { ...member, raft, http };
+  });
+  const probes = await Promise.all(
+    members.map(({ nodeId }) => probing.get(nodeId) ?? probe(edge, nodeId)),
+  );
+  const nodesMissing = members
     .filter((_, i) => probes[i]!.error !== undefined)
     .map(({ nodeId }) => nodeId);
   const brokenLinks = health.brokenLinks.map((pair) => [...pair]);
@@ -39,9 +45,9 @@ export async function showMembers({ edge }: Call): Promise<Shown<typeof MemberFa
     complete: nodesMissing.length === 0,
     nodesMissing,
     quorum: { canCommit, toleratedFailures, brokenLinks, needsRecovery },
-    members: own.members.map((member, i) => ({
+    members: members.map((member, i) => ({
       local: member.nodeId === own.nodeId,
-      ...showMember(member, views.get(member.nodeId), probes[i]!),
+      ...showMember(member, health, probes[i]!),
       problem: problems.get(member.nodeId) ?? null,
       ...showProgress(member.nodeId, health),
       catchUp: leader?.members.find(({ nodeId }) => nodeId === member.nodeId)?.catchUp,
@@ -68,17 +74,19 @@ async function probe(edge: Edge, nodeId: number): Promise<Probe> {
   return result;
 }
 
-function showMember(member: MemberView, view: NodeView | undefined, { error }: Probe) {
+function showMember(member: MemberView, { views, problems }: QuorumHealth, { error }: Probe) {
+  const view = views.get(member.nodeId);
+  const self = view?.members.find(({ nodeId }) => nodeId === member.nodeId);
   return {
     nodeId: member.nodeId,
     role: member.role,
     state: view === undefined ? ('unreachable' as const) : stateOf(view),
     reachable: view !== undefined,
-    identityRefused: view?.isIdentityRefused ?? false,
+    identityRefused: problems.get(member.nodeId) === 'identity_refused',
     error: error ?? null,
     raftAddr: member.raft,
     httpAddr: member.http,
-    supportedVersion: member.supportedVersion,
+    supportedVersion: (self ?? member).supportedVersion,
     ...(view === undefined
       ? {
           hostname: null,

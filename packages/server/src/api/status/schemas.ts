@@ -26,7 +26,7 @@ export const MemberFacts = z
     identityRefused: z
       .boolean()
       .describe(
-        'Whether it reports that its data directory is not the one that joined the cluster.',
+        'Whether it or the leader reports that its data directory is not the one that joined the cluster.',
       ),
     error: z.string().nullable().describe('Why facts are missing.'),
     raftAddr: z.string(),

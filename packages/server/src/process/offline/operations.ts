@@ -6,6 +6,7 @@ import { contentsOf, loadOffline, loadStoppedMember, refound } from '@queen-ts/c
 import type { NodeId, StoppedMember, StoppedMemberParts } from '@queen-ts/cluster';
 import { SiteState } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
+import { isOlder } from '@queen-ts/raft';
 import {
   BackupReader,
   beginRecovery,
@@ -130,12 +131,15 @@ export async function recoverMember(
     if (damage !== undefined) throw new StartRefusal(`${damage}: ${SEGMENT_REMEDY}`);
     const salvage = isSalvage ? await prepareSalvage(opened.member) : undefined;
     if (!isConfirmed) await salvage?.segments.discard();
+    const last = { index: log.lastIndex, term: log.term(log.lastIndex)! };
+    const { floor = last } = directory.hardState.current;
     const report = {
       dir: directory.path,
       nodeId: directory.identity.nodeId,
       members: membership.members.map(({ id, role }) => ({ nodeId: id, role })),
-      lastTerm: log.term(log.lastIndex),
-      lastIndex: log.lastIndex,
+      lastTerm: last.term,
+      lastIndex: last.index,
+      ...(isOlder(last, floor) && { missingUpToIndex: floor.index }),
       commitIndex,
       contents: contentsOf(engine),
       ...salvage?.report,
