@@ -80,7 +80,8 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a full disk of 400 MiB', obs
     };
     await client.push(items);
     await expect.poll(onDisk, A_MINUTE).toHaveLength(4);
-    await fillFile(join(dataDir, 'filler'), 380 * MEBIBYTE);
+    const reserve = await stat(join(dataDir, 'reserve'));
+    await fillFile(join(dataDir, 'filler'), 380 * MEBIBYTE - reserve.size);
     await client.configure('expired', { maxWaitTimeSeconds: 1 });
     await client.post('/api/v1/resources/queues/purged/purge', {});
     await client.deleteQueue('deleted');
