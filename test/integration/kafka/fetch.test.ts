@@ -345,3 +345,16 @@ describe('a request like those of kafka-go, which would deliver a control record
     expect(recordsOf(await batchesFrom(topic, 0))).toMatchObject([{ offset: 4 }]);
   });
 });
+
+test('a waiting fetch gets its empty response when the node stops', async () => {
+  await using own = await KafkaNodes.start(1);
+  const client = new HttpClient(own.first.url);
+  const connection = await own.first.connect();
+  const topics = [{ name: 'idle', numPartitions: 1, replicationFactor: 1 }];
+  await connection.request(CREATE_TOPICS, { topics });
+  const waiting = fetchFrom(connection, 'idle', 0, LONG_WAIT);
+  await client.fetching(1);
+  client.close();
+  await own.first.close();
+  expect(await waiting).toMatchObject({ errorCode: 0, records: [] });
+});
