@@ -12,6 +12,9 @@ const MEMORY = { windowUs: 600_000_000, bytesMax: 32 * 1024 * 1024 };
 /** The keys from other members have a budget of their own, so that they displace none of this member's. */
 const ADOPTED_MEMORY = { ...MEMORY, bytesMax: 16 * 1024 * 1024 };
 
+/** The ids that members give to forwarded writes without a key. Only the call itself is repeated, to the same member. */
+const MINTED_MEMORY = { windowUs: 60_000_000, bytesMax: 8 * 1024 * 1024 };
+
 /** Chunks of each table that a new owner gets: about 200,000 pushes. */
 const COPIED_CHUNKS = 64;
 
@@ -21,6 +24,7 @@ const NO_RESULT = new Uint8Array(0);
 export class RepeatedWrites {
   readonly #clock: Clock;
   readonly #results = new RecentRequests(MEMORY);
+  readonly #minted = new RecentRequests(MINTED_MEMORY);
   /** The outcome of each key is the time of its push, as a float64 of this member's monotonic microseconds. */
   readonly #adopted = new RecentRequests(ADOPTED_MEMORY);
 
@@ -28,7 +32,7 @@ export class RepeatedWrites {
     this.#clock = clock;
   }
 
-  /** Whether no write is remembered. */
+  /** Whether no client's key is remembered. */
   get isEmpty(): boolean {
     return this.#results.count + this.#adopted.count === 0;
   }
@@ -36,13 +40,14 @@ export class RepeatedWrites {
   /** The result of the first write with this id; undefined when there was none. */
   find(id: RequestId | undefined): Uint8Array | undefined {
     if (id === undefined) return undefined;
-    this.#results.forget(this.#clock.monotonicUs());
-    return this.#results.find(id.words)?.slice();
+    const table = this.#tableOf(id);
+    table.forget(this.#clock.monotonicUs());
+    return table.find(id.words)?.slice();
   }
 
   /** Remembers the result of a write that was applied, and returns it. */
   remember(id: RequestId | undefined, result: Uint8Array): Uint8Array {
-    if (id !== undefined) this.#results.insert(id.words, result, this.#clock.monotonicUs());
+    if (id !== undefined) this.#tableOf(id).insert(id.words, result, this.#clock.monotonicUs());
     return result;
   }
 
@@ -89,6 +94,10 @@ export class RepeatedWrites {
       if (ageUs <= MEMORY.windowUs && !this.#isAdopted(id))
         this.#adopted.insert(id, outcome, nowUs);
     });
+  }
+
+  #tableOf({ isClientKey }: RequestId): RecentRequests {
+    return isClientKey ? this.#results : this.#minted;
   }
 
   #isAdopted(id: Id128): boolean {
