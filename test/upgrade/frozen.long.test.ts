@@ -20,6 +20,8 @@ const TEN_YEARS_MS = 3650 * 86_400_000;
 const EXPIRING = /\.(purged\/purged|crashing\/a|reports\/(completed|failed))$/;
 const EXPIRING_FROM_VERSION_6 =
   /\.(reports\/cancelled|(tasks|sealed)\/purged|emptied\/plain|(live|expired)\/Default)$/;
+/** The queue of a task has the preset `jobs`, and the partitions `others` are empty. */
+const EXPIRING_FROM_VERSION_8 = /\.(sealed-)?flows(-child)?\/|-pages\/others$/;
 const CASES = RELEASES.flatMap((commit) =>
   SIZES.map(([name, size]) => ({ commit, name, size })),
 ).filter(({ commit, size }) => size === 1 || runsCostlyCases(commit));
@@ -204,7 +206,11 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
 
 /** Leaves out the partitions that time empties or removes: the empty ones, and those that a preset retains for a limited time. */
 function withoutExpiring(fetch: Read, commit: string): Read {
-  const patterns = [EXPIRING, ...(clusterVersionOf(commit) >= 6 ? [EXPIRING_FROM_VERSION_6] : [])];
+  const patterns = [
+    EXPIRING,
+    ...(clusterVersionOf(commit) >= 6 ? [EXPIRING_FROM_VERSION_6] : []),
+    ...(clusterVersionOf(commit) >= 8 ? [EXPIRING_FROM_VERSION_8] : []),
+  ];
   const kept = ({ entries }) => ({
     entries: entries.filter(
       ({ queue, partition }) => !patterns.some((it) => it.test(`${queue}/${partition}`)),

@@ -1,5 +1,5 @@
-// The current build goes on with the routes, presets, conditional appends, jobs, pipelines, pools, keys and Kafka groups
-// that a release recorded: from its data directories, from its backups, and on its standby.
+// The current build goes on with the routes, presets, conditional appends, jobs, pipelines, flows, pools, keys and
+// Kafka groups that a release recorded: from its data directories, from its backups, and on its standby.
 
 import { rm } from 'node:fs/promises';
 import { CLUSTER_VERSION_MIN } from '@queen-ts/protocol';
@@ -23,6 +23,7 @@ import type { Version5State } from './frozen/version-5.ts';
 import {
   connect,
   expectAfterCleanup,
+  expectFanOutData,
   expectLater,
   expectRightAfter,
   statusesOf,
@@ -30,6 +31,7 @@ import {
 import { expectCut } from './frozen/version-6/generations.ts';
 import { expectGroups, expectKeptPartition } from './frozen/version-6/kafka-groups.ts';
 import { expectFinished, expectHeld } from './frozen/version-7/checks.ts';
+import { expectResumed, expectSuspended } from './frozen/version-8/checks.ts';
 import { clusterVersionOf, LAST_RELEASE, RELEASES, runsCostlyCases } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
@@ -188,7 +190,7 @@ async function promote({ nodes }: Deployment): Promise<void> {
  */
 async function expectToGoOn(
   deployment: Deployment,
-  { version5 = [], version6 = [], version7 = [], cuts = [] }: Partial<Recording>,
+  { version5 = [], version6 = [], version7 = [], version8 = [], cuts = [] }: Partial<Recording>,
   nowMs: number,
 ): Promise<void> {
   const { client } = deployment.nodes[0]!;
@@ -206,12 +208,16 @@ async function expectToGoOn(
   await each(version5, expectKeys, expectStalledRoute, expectWaits, expectConditions);
   await each(version6, expectRightAfter);
   await each(version7, expectHeld);
+  await each(version8, expectSuspended);
   await deployment.kill();
   await deployment.start(clockAt(nowMs + 2 * HOUR_SECONDS * 1000));
   await each(version5, expectRoutes, expectPresets, expectJobs);
   if (version6.length === 0) return;
   await each(version6, expectLater);
+  // Only releases up to 0.6.0 have fan-outs on KV.
+  if (version8.length === 0) await each(version6, expectFanOutData);
   await each(version7, expectFinished);
+  await each(version8, expectResumed);
   await expectCut(client, cuts[0]!);
   await deployment.kill();
   await deployment.start({ ...clockAt(nowMs + FORTY_DAYS_MS), RETENTION_INTERVAL: '100' });

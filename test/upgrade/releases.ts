@@ -11,6 +11,7 @@ export const RELEASES: readonly string[] = [
   '2ec976d2',
   '10a2a7fc',
   '400e2243',
+  '40846ed5',
 ];
 
 /** The only release from which a live cluster rolls, and whose SDK and command line are tested. */

@@ -8,24 +8,12 @@ import { CURRENT, recordingsOf, RELEASES } from './releases.ts';
 import { httpSurface } from './surface/http-surface.ts';
 import { readSurface, removedFrom } from './surface/surface.ts';
 
-/** The recording of 0.6.0 also lists exports, scripts and metrics. */
-const COMPARED = /^(environment variables|error codes|routes|[A-Z]+ \/.*)$/;
-
 /** What the changelog's upgrade steps name as removed. */
-const REMOVED = [
-  'environment variables: QUEEN_METRICS_LEGACY_NAMES',
-  'GET /api/v1/resources/overview parameters: query:totals',
-  'PUT /api/v1/schedules/{} response 200: warning',
-  'DELETE /api/v1/schedules/{} response 200: warning',
-  ...['pause', 'resume', 'run'].map(
-    (it) => `POST /api/v1/schedules/{}/${it} response 200: warning`,
-  ),
-];
+const REMOVED: readonly string[] = [];
 
 it('has the routes and settings of the last release @slow', () => {
   const file = join(recordingsOf(RELEASES.at(-1)!), 'surface.json');
-  const places = Object.entries<string[]>(JSON.parse(readFileSync(file, 'utf8')));
-  const released = Object.fromEntries(places.filter(([place]) => COMPARED.test(place)));
+  const released = JSON.parse(readFileSync(file, 'utf8'));
   expect(removedFrom(released, readSurface(CURRENT)).toSorted()).toEqual(REMOVED.toSorted());
 });
 

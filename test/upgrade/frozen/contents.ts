@@ -14,6 +14,8 @@ const VOLATILE = new Set([
   'cellBytes',
   'diskBytes',
 ]);
+/** The same for a job's history, whose entries have a stored `clockMs`. */
+const OF_THE_READ = new Set(['clockMs', 'epoch']);
 /** Longer strings are compared by their hash, which keeps the recordings small. */
 const STRING_LENGTH_MAX = 1000;
 
@@ -43,7 +45,8 @@ export async function send(client: HttpClient, read: Omit<Read, 'response'>): Pr
   const { path, body } = read;
   const { status, text } = await (body ? client.post(path, body) : client.request('GET', path));
   if (status !== 200) throw new Error(`${path}: ${status} ${text}`);
-  return JSON.parse(text, (key, value: unknown) => {
+  return JSON.parse(text, function (this: object, key, value: unknown) {
+    if (path.endsWith('/history') && 'entries' in this && OF_THE_READ.has(key)) return undefined;
     // A group turns from `Stable` to `Lagging` by time alone.
     if (VOLATILE.has(key) || value === 'Stable' || value === 'Lagging') return undefined;
     const isLong = typeof value === 'string' && value.length > STRING_LENGTH_MAX;

@@ -32,6 +32,8 @@ import { populateVersion6 } from './version-6/populate.ts';
 import type { Version6State } from './version-6/populate.ts';
 import { populateScoped, populateVersion7 } from './version-7/populate.ts';
 import type { Version7State } from './version-7/populate.ts';
+import { populateVersion8 } from './version-8/populate.ts';
+import type { Version8State } from './version-8/populate.ts';
 
 const DEADLINE_MS = 120_000;
 
@@ -57,6 +59,8 @@ export interface Recording {
   readonly version6?: readonly Version6State[];
   /** From cluster version 7 on. */
   readonly version7?: readonly Version7State[];
+  /** From cluster version 8 on. */
+  readonly version8?: readonly Version8State[];
   /** Where the nodes left their former source, and where their standby left them. From cluster version 6 on. */
   readonly cuts?: readonly Cut[];
   /** The moments of the continuous backup, oldest first. For a single node, from cluster version 4 on. */
@@ -65,7 +69,7 @@ export interface Recording {
 
 /** What a node held at one moment. */
 type Stored = Required<Pick<Recording, 'reads' | 'topics' | 'transactions'>> &
-  Pick<Recording, 'version5' | 'version6' | 'version7'>;
+  Pick<Recording, 'version5' | 'version6' | 'version7' | 'version8'>;
 
 /** What is recorded. */
 interface Subject {
@@ -96,6 +100,7 @@ export async function freeze(
     const version5: Version5State[] = [];
     const version6: Version6State[] = [];
     const version7: Version7State[] = [];
+    const version8: Version8State[] = [];
     const cuts: Cut[] = [];
     const hasKafka = clusterVersion >= 3;
     let settings: Record<string, string> = { ...FREQUENT_CHECKPOINTS, ...SOURCE_SETTINGS };
@@ -115,7 +120,8 @@ export async function freeze(
         const scoped = clusterVersion >= 7 && (await populateScoped(place, secrets));
         await restart();
         if (tenantJob) {
-          const { reads, ...held } = await populateVersion6(place, await deployment.connectKafka());
+          const kafka = await deployment.connectKafka();
+          const { reads, ...held } = await populateVersion6(place, kafka, clusterVersion);
           features.push(...reads);
           version6.push({ ...held, tenantJob });
         }
@@ -123,6 +129,11 @@ export async function freeze(
           const { reads, ...held } = await populateVersion7(place, await deployment.connectKafka());
           features.push(...reads);
           version7.push({ ...held, scoped });
+        }
+        if (clusterVersion >= 8) {
+          const { reads, ...held } = await populateVersion8(place);
+          features.push(...reads);
+          version8.push(held);
         }
         const { jobs, reads } = await populateVersion5(place);
         features.push(...reads);
@@ -143,8 +154,7 @@ export async function freeze(
       return state;
     };
     const read = async (): Promise<Stored> => {
-      const contents = await readContents(client);
-      for (const node of nodes) assert.deepEqual(await readContents(node.client), contents);
+      const contents = await agreedContents(nodes);
       const reads = [...contents, ...(await readFeatures(client, features))];
       return {
         reads,
@@ -153,6 +163,7 @@ export async function freeze(
         version5: [...version5],
         version6: [...version6],
         version7: [...version7],
+        version8: [...version8],
       };
     };
     if (clusterVersion >= 6) cuts.push(await descend(deployment, checkout));
@@ -205,6 +216,16 @@ export async function freeze(
   } finally {
     await Promise.all([deployment.dispose(), standby?.dispose()]);
   }
+}
+
+/** What every node responds. An idle group turns `Dead` by time alone, so two reads may have to be repeated. */
+function agreedContents(nodes: readonly MemberProcess[]): Promise<Read[]> {
+  const attempt = async (): Promise<Read[]> => {
+    const contents = await readContents(nodes[0]!.client);
+    for (const node of nodes) assert.deepEqual(await readContents(node.client), contents);
+    return contents;
+  };
+  return eventually('the same contents on every node', attempt, DEADLINE_MS);
 }
 
 /** Grows the log until every node has moved all that is in it now to segments, or archived it and purged some records. */

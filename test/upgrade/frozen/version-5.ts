@@ -204,7 +204,8 @@ export async function runWorker(
   }
 }
 
-function sdkOf(checkout: string): string {
+/** The URL of the SDK's entry in a checkout. */
+export function sdkOf(checkout: string): string {
   return pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href;
 }
 

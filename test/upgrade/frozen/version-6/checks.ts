@@ -128,12 +128,15 @@ export async function expectLater(client: HttpClient, state: Version6State): Pro
     expect(await queen.job(state.otherJobs[name]!).result()).toBe(name);
     await worker.close();
   }
-  await expectFanOutData(queen, state);
   await expectRoutes(client, queen, state);
 }
 
 /** A fan-out on KV has left its row and its children. */
-async function expectFanOutData(queen: Queen, { namespace }: Version6State): Promise<void> {
+export async function expectFanOutData(
+  client: HttpClient,
+  { namespace }: Version6State,
+): Promise<void> {
+  const queen = connect(client);
   const queue = `${namespace}.pages`;
   const { rows } = await queen.kv.list('queen-fan-out');
   expect(rows.map(({ value }) => value)).toContainEqual(

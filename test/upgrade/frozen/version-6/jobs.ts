@@ -22,7 +22,7 @@ export interface QueueJobs {
   readonly leased: Message;
 }
 
-/** Fills a plain or an encrypted queue. `olderCheckout` is a build of release 0.4.0. */
+/** Fills a plain or an encrypted queue. `olderCheckout` is the build whose SDK submits the job `adopted`. */
 export async function populateJobs(
   place: Place,
   olderCheckout: string,
@@ -104,7 +104,7 @@ export async function populateJobs(
     .submit('ungrouped', { partition: 'ungrouped' })
     .commit();
   ids['ungrouped'] = jobs![0]!.id;
-  // That SDK writes the record as a KV row.
+  // The SDK of 0.4.0 writes the record as a KV row.
   await using older = await connect({ ...place, checkout: olderCheckout });
   const adopted = older.queue(queue).group(GROUP).submit('adopted', { partition: 'adopted' });
   ids['adopted'] = (await adopted).id;

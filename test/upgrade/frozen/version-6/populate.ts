@@ -30,9 +30,11 @@ export interface Version6State {
 export async function populateVersion6(
   place: Place,
   kafka: RawClient,
+  clusterVersion: number,
 ): Promise<Omit<Version6State, 'tenantJob'> & { reads: Omit<Read, 'response'>[] }> {
   const { client, namespace } = place;
-  const older = await buildRelease(releaseWith(5));
+  // From 0.7.0 on, a broker refuses the jobs of 0.4.0's SDK.
+  const older = clusterVersion < 8 ? await buildRelease(releaseWith(5)) : place.checkout;
   const [plain, sealed, otherJobs, lost] = await Promise.all([
     populateJobs(place, older, false),
     populateJobs(place, older, true),

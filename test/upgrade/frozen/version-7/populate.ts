@@ -81,8 +81,9 @@ export async function populateScoped(
   const { client, namespace } = place;
   await using tenant = await connect(place, await timersToken(namespace));
   await tenant.queue('only').create();
+  // The quota must be set before the first timer is due, also on a busy machine.
   for (let n = 0; n < TIMER_COUNT; n += 1)
-    await tenant.timer('second').key(`t${n}`).partition(`p${n}`).delay('3s').payload(n).schedule();
+    await tenant.timer('second').key(`t${n}`).partition(`p${n}`).delay('9s').payload(n).schedule();
   await setQuota(client, `${namespace}-timers`, { maxQueues: 1 });
   // It is parked at its first attempt after the others have failed.
   const first = tenant.timer('second').key('t0');
