@@ -9,8 +9,8 @@ const KEY = { QUEEN_ENCRYPTION_KEY: '0f'.repeat(32) };
 const OTHER_KEY = { QUEEN_ENCRYPTION_KEY: 'f0'.repeat(32) };
 const SECRET = 'DE44500105175407324931';
 
-async function start(mode: string, env = {}) {
-  const node = await BrokerProcess.launch({ env: { ...KEY, ...env } });
+async function start(mode: string) {
+  const node = await BrokerProcess.launch({ env: KEY });
   onTestFinished(() => node.dispose());
   const s = callsOf((path, init) =>
     fetch(node.url + path.replace('/api/v1/streams/', '/streams/'), init),
@@ -109,10 +109,4 @@ test.each([
   await s.post('/ack', ackOf(message, { status: 'failed', error: SECRET }));
   const { failures } = await s.get(`${GROUP}/partitions/Default/explain`);
   expect(failures.lastError).toContain(stored);
-});
-
-test('at cluster version 7, whose members could not open it, an error stays plain', async () => {
-  const s = await start('ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: '7' });
-  await s.fail(SECRET);
-  expect(await s.files()).not.toEqual([]);
 });

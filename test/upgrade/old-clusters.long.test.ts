@@ -40,7 +40,7 @@ async function markOf(directory: string): Promise<number> {
   return JSON.parse(await readFile(join(directory, 'identity.json'), 'utf8')).version;
 }
 
-it.each([1, 6])(
+it.each([1, 7])(
   'two members raise a cluster of version %i, and the third follows later',
   async (version) => {
     const { deployment, node: first, clock, reads } = await unpacked(version, 'cluster');
@@ -93,18 +93,18 @@ it.each([1, 3])(
 );
 
 describe('a hold below the oldest version', () => {
-  it.each([1, 6])(
+  it.each([1, 7])(
     'refuses a start and a recovery of version %i, and changes nothing',
     async (version) => {
       const { deployment, node } = await unpacked(version, 'single-node');
       const dir = deployment.firstDirectory;
       const before = await contentsOf(dir);
       const steps = new RegExp(
-        `at version ${version}; nothing was changed.*run 0.6.0 on every member.*stop every member`,
+        `at version ${version}; nothing was changed.*roll through each release up to 0.7.0.*stop every member`,
       );
-      node.settings = { [HOLD]: '6' };
+      node.settings = { [HOLD]: '7' };
       expect(await refusalOf(node)).toMatch(steps);
-      expect(await cliWith({ [HOLD]: '6' }, 'recover', '--dir', dir, '--yes')).toMatchObject({
+      expect(await cliWith({ [HOLD]: '7' }, 'recover', '--dir', dir, '--yes')).toMatchObject({
         code: 1,
         stderr: expect.stringMatching(steps),
       });
@@ -115,14 +115,14 @@ describe('a hold below the oldest version', () => {
   it('refuses a new node, and creates no directory', async () => {
     const deployment = await Deployment.create(1);
     onTestFinished(() => deployment.dispose());
-    deployment.nodes[0]!.settings = { [HOLD]: '6' };
+    deployment.nodes[0]!.settings = { [HOLD]: '7' };
     expect(await refusalOf(deployment.nodes[0]!)).toContain('unset the variable');
     expect(existsSync(deployment.firstDirectory)).toBe(false);
   });
 
   it('is only reported where the data has been raised already', async () => {
     const { deployment, node, clock } = await unpacked(CLUSTER_VERSION_MIN, 'single-node');
-    await deployment.start({ ...clock, [HOLD]: '6' });
+    await deployment.start({ ...clock, [HOLD]: '7' });
     expect(node.log).toContain('the cluster version cannot be lowered');
   });
 });

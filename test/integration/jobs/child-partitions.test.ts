@@ -67,23 +67,15 @@ test('a child that others share, or whose own name would be too long, stays in D
   expect(await step(broker, 'q', children)).toEqual(children.map(() => 'Default'));
 });
 
-test.each([
-  ['8', 'Default.priority-5', 'urgent'],
-  ['7', 'Default', 'plain'],
-])(
-  'at version %s, a child in pop mode with an inherited priority goes to %s',
-  async (version, partition, data) => {
-    await using broker = await createTestFollower({
-      env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: version },
-    });
-    await broker.client.queue('c').submit('plain');
-    await broker.client.queue('c').setMode('pop');
-    await broker.client.queue('q').submit(0, { partition: 'p', priority: 5 });
-    const children = [{ queue: 'c', payload: 'urgent' }];
-    expect(await step(broker, 'q', children)).toEqual([partition]);
-    expect(await pop(broker, 'c')).toMatchObject([{ data }]);
-  },
-);
+test('a child in pop mode with an inherited priority goes to the partition of that priority', async () => {
+  await using broker = await createTestFollower();
+  await broker.client.queue('c').submit('plain');
+  await broker.client.queue('c').setMode('pop');
+  await broker.client.queue('q').submit(0, { partition: 'p', priority: 5 });
+  const children = [{ queue: 'c', payload: 'urgent' }];
+  expect(await step(broker, 'q', children)).toEqual(['Default.priority-5']);
+  expect(await pop(broker, 'c')).toMatchObject([{ data: 'urgent' }]);
+});
 
 test('a child in pop mode keeps the key of its parent for a pool', async () => {
   await using broker = await createTestFollower();

@@ -126,21 +126,13 @@ test('in pop mode, messages that wait behind stuck handlers go to another worker
 });
 
 test.each([
-  [7, 'version=2', 'application/json'],
-  [8, 'version=1', 'application/json'],
-  [8, 'version=2', 'application/x-queen-pop'],
-])(
-  'at cluster version %i, a pop in pop mode that accepts %s gets %s',
-  async (version, asked, type) => {
-    const env = { QUEEN_RAFT_MAX_CLUSTER_VERSION: version };
-    const parts = await scene(2, {}, () => createTestFollower({ env }));
-    await parts.queue().setMode('pop');
-    const { headers } = await parts.broker.fetch(
-      '/api/v1/pop/queue/q?consumerGroup=g&frames=true',
-      {
-        headers: { accept: `application/x-queen-pop; ${asked}` },
-      },
-    );
-    expect(headers.get('content-type')).toContain(type);
-  },
-);
+  ['version=1', 'application/json'],
+  ['version=2', 'application/x-queen-pop'],
+])('a pop in pop mode that accepts %s gets %s', async (asked, type) => {
+  const parts = await scene(2, {}, () => createTestFollower());
+  await parts.queue().setMode('pop');
+  const { headers } = await parts.broker.fetch('/api/v1/pop/queue/q?consumerGroup=g&frames=true', {
+    headers: { accept: `application/x-queen-pop; ${asked}` },
+  });
+  expect(headers.get('content-type')).toContain(type);
+});

@@ -2,7 +2,7 @@
 // which of its pushes it must repeat until they are acknowledged.
 
 import { UuidMinter } from '@queen-ts/base';
-import { ACK_ERROR, PUSH_STATUS, versionOfCapability } from '@queen-ts/protocol';
+import { ACK_ERROR, PUSH_STATUS } from '@queen-ts/protocol';
 import type { Outcome, PushOutcome } from '@queen-ts/protocol';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { Process } from '../nodes/process.ts';
@@ -256,14 +256,12 @@ export class Client {
   #overtake(claim: HeldClaim): void {
     const { messages } = claim;
     const ack = (settled: Settled): Operation => ackOperation(this.#cluster, claim, [settled]);
-    const isReplicated =
-      this.#cluster.observer.ledger.clusterVersion >= versionOfCapability('overtakenMessages');
     let isOvertaken = false;
     this.#claims = this.#claims.filter((other) => other !== claim);
     this.#lateAck = () =>
       this.#send(ack({ message: messages[0]!, status: 'failed', isOvertaken }), () => {});
     this.#send(ack({ message: messages.at(-1)!, status: 'completed' }), (outcome) => {
-      isOvertaken = isReplicated && outcome?.kind === 'ack' && outcome.errors[0] === ACK_ERROR.NONE;
+      isOvertaken = outcome?.kind === 'ack' && outcome.errors[0] === ACK_ERROR.NONE;
     });
   }
 

@@ -101,7 +101,6 @@ export type EffectVisitor = (effect: Effect, at: { index: number; nowUs: number 
 
 /** Facts from the committed entries, in order. */
 export class Ledger {
-  clusterVersion = 1;
   readonly #queues = new Map<number, string>();
   readonly #options = new Map<number, QueueOptions>();
   readonly #groups = new Map<number, string>();
@@ -183,9 +182,6 @@ export class Ledger {
         this.#liveQueues.delete(effect.queue);
         break;
       }
-      case 'clusterVersion':
-        this.clusterVersion = effect.version;
-        break;
       case EFFECT.GROUP_PUT:
         this.#groups.set(effect.group, effect.name);
         this.#liveGroups.set(effect.group, effect);

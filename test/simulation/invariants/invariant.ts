@@ -103,7 +103,7 @@ export interface ConfirmedAck {
   readonly leaseCount: number;
   readonly offsets: readonly number[];
   readonly isCompleted: readonly boolean[];
-  /** Whether its one item is a message that a confirmed ack has passed unnamed, at cluster version 8 or later. */
+  /** Whether its one item is a message that a confirmed ack has passed unnamed. */
   readonly isOvertaken?: boolean;
   readonly outcome: AckOutcome;
 }

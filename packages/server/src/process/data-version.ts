@@ -27,7 +27,7 @@ export async function refuseOldHold(hold: number | undefined, path?: string): Pr
   if (version === undefined) throw new StartRefusal(`${problem}: unset the variable`);
   throw new StartRefusal(
     `${problem}, and the data is at version ${version}; nothing was changed. ` +
-      `To stay live: run 0.6.0 on every member, unset the variable, wait until \`queen-ts cluster status\` shows cluster version ${CLUSTER_VERSION_MIN}, and then upgrade one member at a time. ` +
+      `To stay live: unset the variable, and roll through each release up to 0.7.0 until \`queen-ts cluster status\` shows cluster version ${CLUSTER_VERSION_MIN}. Then upgrade one member at a time. ` +
       'Or take a backup, stop every member, unset the variable, and start them all on this release. Both end the way back (docs/operating/upgrading.md)',
   );
 }

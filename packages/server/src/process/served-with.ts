@@ -1,5 +1,5 @@
 // A start that has lost its variables must not open the data to everybody. The state says how any leader has served
-// it. Marks in the directory say how this node has, also as a follower and below cluster version 8.
+// it. Marks in the directory say how this node has, also as a follower and under a release before 0.7.0.
 
 import type { Member } from '@queen-ts/cluster';
 import type { Protection } from '@queen-ts/engine';

@@ -37,7 +37,7 @@ export class Tasks implements Workload {
     this.#timing = timing;
   }
 
-  /** The last release has no tasks. */
+  /** Releases before 0.7.0 have no tasks. */
   async prepare(): Promise<void> {}
 
   async run(signal: AbortSignal): Promise<void> {

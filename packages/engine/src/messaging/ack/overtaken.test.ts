@@ -2,7 +2,6 @@
 
 import { expect, test } from 'vitest';
 import { ackCommand } from '../../testing/commands.ts';
-import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing.ts';
 import { bare, data, GROUP, item, restoredFrom, withMessages } from '../../testing/deliveries.ts';
 
@@ -98,13 +97,4 @@ test('acks in order write nothing, and a row goes when its messages are named or
   expect(rowsOf(driver)).toHaveLength(1);
   driver.deleteQueue('q');
   expect(rowsOf(driver)).toEqual([]);
-});
-
-test('below cluster version 8 the leader alone remembers', () => {
-  const driver = new EngineDriver({}, 7);
-  driver.push([0, 1].map((data) => ({ queue: 'q', data })));
-  const popped = driver.pop({ queue: 'q', group: GROUP });
-  driver.ack([item(popped, 1)], GROUP);
-  expect(rowsOf(driver)).toEqual([]);
-  expect(driver.ack([item(popped, 0, 'failed')], GROUP)).toMatchObject([{ dlq: true }]);
 });

@@ -9,7 +9,7 @@ import { heldMessage } from '../../features/jobs/submit/message.ts';
 import { Schedules } from '../../features/schedules/state.ts';
 import { dump, EngineDriver, jobsCommand, restoredFrom } from '../../testing.ts';
 
-test('a held job and a schedule keep the form of 0.6.0 until the version rises, and are then sent', () => {
+test('a held job and a schedule in the form of 0.6.0 are sent after the version has risen', () => {
   const driver = new EngineDriver({}, 7);
   const { engine, replica } = driver;
   const job = { id: 'j', partition: 'job', payload: 1, priority: 3, delayMs: 5000 };
@@ -27,12 +27,22 @@ test('a held job and a schedule keep the form of 0.6.0 until the version rises, 
     definition,
     sealing: SEALING.WAIVED,
   } as const;
-  driver.plan(put);
   const jobs = replica.state.feature(Jobs);
   const held = jobs.find(DEFAULT_TENANT, 'j')!;
-  const stored = jobs.side.get(sideKey(DEFAULT_TENANT, SIDE.MESSAGE, held.serial))!.value;
-  expect(Buffer.from(stored).toString()).toBe('\x09["ann",3]1');
-  const row = () => Buffer.from([...replica.state.feature(Schedules).table.rows()][0]!.value);
+  driver.plan(put);
+  const schedules = replica.state.feature(Schedules);
+  const { key } = [...schedules.table.rows()][0]!;
+  // What release 0.6.0 planned for the two.
+  driver.applyEffects([
+    {
+      kind: 'jobSideSet',
+      key: sideKey(DEFAULT_TENANT, SIDE.MESSAGE, held.serial),
+      value: encodeUtf8('\x09["ann",3]1'),
+      dueUs: undefined,
+    },
+    { kind: 'schedulePut', key, ...schedules.get(key)! },
+  ]);
+  const row = () => Buffer.from([...schedules.table.rows()][0]!.value);
   expect([row()[0], row().toString('latin1').slice(-13)]).toEqual([2, '\x04runs\x03bob\0\0\x012']);
 
   driver.cycle(() => engine.planClusterVersion(8));

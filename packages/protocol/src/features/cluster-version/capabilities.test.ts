@@ -39,9 +39,15 @@ test('no command needs a version that this build lacks', () => {
 });
 
 test('a command needs the version of its trait, and a transaction that of its parts', () => {
-  const [plain, newer] = [{}, { keepTtl: true }].map((op) => ({ kind: 'kv', ops: [op] }));
-  const transaction = { kind: 'transaction', acks: [], riders: [newer] };
-  expect([plain, newer, transaction].map(clusterVersionOf)).toEqual([CLUSTER_VERSION_MIN, 8, 8]);
+  const plain = { kind: 'kv', ops: [] };
+  const newer = { kind: 'configure', options: { keepFinishedJobs: 5 } };
+  pretend(CAPABILITY_VERSIONS, 'compactJobs', NEXT);
+  const transaction = { kind: 'transaction', acks: [], riders: [plain, newer] };
+  expect([plain, newer, transaction].map(clusterVersionOf)).toEqual([
+    CLUSTER_VERSION_MIN,
+    NEXT,
+    NEXT,
+  ]);
 });
 
 test('a queue option needs the version of its capability only to be turned on', () => {

@@ -87,33 +87,32 @@ const BASE_CAPABILITIES = [
   'missingDependencies',
   'pools',
   'pipelines',
+  'sealedTexts',
+  'partitionRemovals',
+  'pausedKeys',
+  'ephemeralTotals',
+  'duplicateFires',
+  'keptExpiry',
+  'manualRunDates',
+  'groupHolds',
+  'servedWith',
+  'overtakenMessages',
+  'envelopes',
+  'originalTimes',
+  'foundJobs',
+  'mergedIdsByQueue',
+  'followUpDelays',
+  'poolMemory',
+  'deepRepairs',
+  'jobArchive',
+  'durableSteps',
 ];
 
 /**
  * The capabilities that need a cluster version above {@link CLUSTER_VERSION_MIN}, with that version. When the
  * minimum reaches an entry, move it to the end of the list above and delete its gates.
  */
-export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {
-  sealedTexts: 8,
-  partitionRemovals: 8,
-  pausedKeys: 8,
-  ephemeralTotals: 8,
-  duplicateFires: 8,
-  keptExpiry: 8,
-  manualRunDates: 8,
-  groupHolds: 8,
-  servedWith: 8,
-  overtakenMessages: 8,
-  envelopes: 8,
-  originalTimes: 8,
-  foundJobs: 8,
-  mergedIdsByQueue: 8,
-  followUpDelays: 8,
-  poolMemory: 8,
-  deepRepairs: 8,
-  jobArchive: 8,
-  durableSteps: 8,
-};
+export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {};
 
 /** The lowest cluster version at which a capability may be used. */
 export function versionOfCapability(name: string): number {

@@ -9,7 +9,7 @@ import type { ProtocolFeature } from '../feature.ts';
 export const CLUSTER_VERSION_MAX = 9;
 
 /** The oldest cluster version at which this build plans and serves. It replays older data, and raises it at once. */
-export const CLUSTER_VERSION_MIN = 7;
+export const CLUSTER_VERSION_MIN = 8;
 
 /** Raises the version. The first effect of its entry, or the second after the genesis. */
 const RAISED = storedRecord('clusterVersion', { version: field.uint });

@@ -53,7 +53,7 @@ const failJob = (s) => submit(s).then(() => s.settle('dlq'));
 const replay = async (s) => s.post(`/dlq/${await s.letter()}/replay`);
 const run = (due) => ({ headers: { ...SENT.headers, 'scheduled-for': due } });
 
-/** `hold` gives the message to the broker, and `release` lets it enter its partition. `since` is a cluster version. */
+/** `hold` gives the message to the broker, and `release` lets it enter its partition. */
 const WAYS = [
   {
     name: 'a delayed push',
@@ -96,23 +96,20 @@ const WAYS = [
     shows: { jobId: 'j' },
   },
   { name: "a job's replayed dead letter", hold: failJob, release: replay, shows: { jobId: 'j' } },
-  { name: 'a replayed dead letter', since: 8, hold: failPush, release: replay },
+  { name: 'a replayed dead letter', hold: failPush, release: replay },
   {
     name: 'a redriven dead letter',
-    since: 8,
     hold: failPush,
     release: (s) => s.post('/dead-letters/redrive', { queue: 'q' }),
   },
-  { name: 'a schedule', since: 8, hold: (s) => putSchedule(s, false), shows: run(DUE) },
+  { name: 'a schedule', hold: (s) => putSchedule(s, false), shows: run(DUE) },
   {
     name: 'a schedule of jobs',
-    since: 8,
     hold: (s) => putSchedule(s, true),
     shows: { ...run(DUE), jobId: expect.any(String) },
   },
   {
     name: 'a schedule that is run by hand',
-    since: 8,
     hold: (s) => putSchedule(s, false),
     release: (s) => s.post('/schedules/s/run'),
     shows: run(new Date(NOW).toISOString()),
@@ -125,12 +122,9 @@ it('walks every option of a push', () => {
   );
 });
 
-describe.each([
-  { version: 8, isEncrypted: true },
-  { version: 7, isEncrypted: false },
-])('at cluster version $version, encrypted: $isEncrypted', ({ version, isEncrypted }) => {
-  const env = { QUEEN_RAFT_MAX_CLUSTER_VERSION: version, QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
-  it.each(WAYS.filter(({ since = 7 }) => since <= version))('$name keeps them', async (way) => {
+describe.each([true, false])('encrypted: %s', (isEncrypted) => {
+  const env = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
+  it.each(WAYS)('$name keeps them', async (way) => {
     const s = await start(env, { encryptionEnabled: isEncrypted });
     const push = (priority) =>
       s.post('/push', { items: [{ ...SENT, partition: `p${priority}`, priority }] });
@@ -161,11 +155,6 @@ describe("a schedule's priority", () => {
       statuses.push((await put(s, { priority })).status);
     expect(statuses).toEqual(['created', 'unchanged', 'updated', 'unchanged', 'updated']);
     expect(await s.send('GET', '/schedules/s')).toMatchObject({ priority: 9, headers: { h: 'v' } });
-  });
-
-  it('is refused while members of the last release may run', async () => {
-    const s = await start({ QUEEN_RAFT_MAX_CLUSTER_VERSION: 7 });
-    await expect(put(s, {})).rejects.toThrow('needs cluster version 8');
   });
 });
 

@@ -181,7 +181,7 @@ describe('the broker', () => {
     [{ port: 1 }, 'has no option "port"'],
     [{ now: new Date('never') }, 'now must be a Date'],
     [{ env: { DEFAULT_TIMEOUT: 'long' } }, 'DEFAULT_TIMEOUT="long" is not valid'],
-    [{ env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: '6' } }, 'runs only at cluster version 7 or later'],
+    [{ env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: '7' } }, 'runs only at cluster version 8 or later'],
   ])('refuses the options %j', async (options, message) => {
     await expect(createTestBroker(options as TestBrokerOptions)).rejects.toThrow(message);
   });
