@@ -89,20 +89,20 @@ describe('every source file', () => {
     expect(code.filter((file) => inner.test(read(file)))).toEqual([]);
   });
 
-  it('outside a folder of migrations compares no cluster version with one below 7', () => {
-    // `< 7` and `>= 7` also tell old versions apart. The one gate for them uses CLUSTER_VERSION_MIN.
+  it('outside a folder of migrations compares no cluster version with one below 8', () => {
+    // `< 8` and `>= 8` also tell old versions apart. The one gate for them uses CLUSTER_VERSION_MIN.
     const version = String.raw`[\w.#]*(cluster|request|data)Version\w*(\([^()]*\))?`;
     const comparison = new RegExp(
-      String.raw`${version}(\s*\?\? \w+\))?\s*(([<>]=?|[!=]==)\s*[1-6]|(<|>=)\s*7)\b|\b[1-6]\s*([<>]=?|[!=]==)\s*${version}|hasClusterVersion\([1-7]\)`,
+      String.raw`${version}(\s*\?\? \w+\))?\s*(([<>]=?|[!=]==)\s*[1-7]|(<|>=)\s*8)\b|\b[1-7]\s*([<>]=?|[!=]==)\s*${version}|hasClusterVersion\([1-8]\)`,
       'i',
     );
     const old = [
-      'state.clusterVersion < 7',
+      'state.clusterVersion < 8',
       '5 === this.#clusterVersion',
       'hasClusterVersion(3)',
       '(peers.requestVersion(id) ?? 0) >= 2',
     ];
-    expect([...old, 'clusterVersion >= 8'].filter((it) => comparison.test(it))).toEqual(old);
+    expect([...old, 'clusterVersion >= 9'].filter((it) => comparison.test(it))).toEqual(old);
     const current = code.filter(
       (file) => file.startsWith('packages/') && !/\/migrations\/|\.test\.ts$/.test(file),
     );

@@ -10,7 +10,7 @@ import {
   ENVELOPE_FIXED_BYTES_MAX,
   writeEnvelope,
 } from '../messaging/envelope/envelope.ts';
-import { decodeOldJobMessage, encodeOldJobMessage } from '../migrations/held-messages/index.ts';
+import { decodeOldJobMessage } from '../migrations/held-messages/index.ts';
 import { decodeMark, encodeMark } from '../state/erasure-marks.ts';
 import { decodeSurvivor, encodeSurvivor, placeKeyOf } from '../state/survivors.ts';
 import { tableKey } from '../tables/table-keys.ts';
@@ -81,7 +81,12 @@ test('an envelope, with and without a stamp', async () => {
 test("a held job's message below cluster version 8, which no envelope looks like", async () => {
   await forAll(ENVELOPE, (envelope) => {
     const ofJob = { partition: envelope.partition, isSealed: envelope.isSealed };
-    expect(decodeOldJobMessage(encodeOldJobMessage(envelope), ofJob)).toEqual(envelope);
+    const { producerSub, priority, headers, payload } = envelope;
+    const old = new ByteWriter();
+    old.string(JSON.stringify(priority ? [producerSub, priority] : producerSub));
+    old.raw(headers);
+    old.raw(payload);
+    expect(decodeOldJobMessage(old.written(), ofJob)).toEqual(envelope);
     expect(decodeOldJobMessage(encodeEnvelope(envelope), ofJob)).toBeUndefined();
   });
 });

@@ -2,7 +2,7 @@
 // of traces. The leader seals them, and each node opens what it returns. A sealed text is still text, so no record changes its form.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { NO_OPENER, SEAL_SIZE, versionOfCapability } from '@queen-ts/protocol';
+import { NO_OPENER, SEAL_SIZE } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import type { QueueState } from './queue-state.ts';
 import { Routes } from './routing/routes.ts';
@@ -25,13 +25,9 @@ export const LEADER_LACKS_KEY: Refused = {
     'the data must be encrypted and the leader has no key: set QUEEN_ENCRYPTION_KEY on every member',
 };
 
-/** Whether the texts of a queue must be sealed. A member of version 7 would return them as they are stored. */
+/** Whether the texts of a queue must be sealed. */
 export function sealsTexts(state: State, queue: QueueState): boolean {
-  return (
-    queue.base.options.encryptionEnabled &&
-    state.clusterVersion >= versionOfCapability('sealedTexts') &&
-    !state.feature(Routes).isSealingWaived
-  );
+  return queue.base.options.encryptionEnabled && !state.feature(Routes).isSealingWaived;
 }
 
 /** The size of the longest text whose sealed form has at most `bytesMax` bytes. */

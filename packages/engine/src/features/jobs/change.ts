@@ -28,7 +28,6 @@ import { isInLease } from './sweep.ts';
 import {
   completionOf,
   endsCancelled,
-  hasArchive,
   lacksResult,
   storeProgress,
   updateJob,
@@ -78,7 +77,7 @@ export function planChangeJob(
   const job = jobToChange(context, id, action === 'cancel' ? 'produce' : 'consume');
   if ('kind' in job) return job;
   if (action === 'cancel') {
-    const flag = command.force === true && hasArchive(state) ? JOB_FLAG.FORCED : 0;
+    const flag = command.force === true ? JOB_FLAG.FORCED : 0;
     const ended = isOpenState(job.state) ? requestCancellation(context, job, { flag }) : job;
     if (ended.state === 'failed') giveUp(context, ended);
     if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);

@@ -23,7 +23,6 @@ import { WIDE, lastNumber } from './records/keys.ts';
 import { applyRun } from './records/plain.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
 import { Jobs } from './records/state.ts';
-import { hasArchive } from './records/write.ts';
 
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {
@@ -106,12 +105,12 @@ export const JOBS: EngineFeature = {
 
 function checkpoint(state: State): FrozenEffects {
   const { rows, side, archive, lastSerial: serial } = state.feature(Jobs);
-  const [frozen, isSorted] = [rows.freeze(), !hasArchive(state)];
+  const frozen = rows.freeze();
   const size = { count: rows.count, pageCount: pageCountOf(rows) };
   const records: FrozenEffects = {
     length: size.pageCount,
     *[Symbol.iterator]() {
-      for (const page of pagesOf(frozen, size, isSorted)) yield { kind: 'jobRows', rows: page };
+      for (const page of pagesOf(frozen, size)) yield { kind: 'jobRows', rows: page };
     },
     release: () => frozen.release(),
   };

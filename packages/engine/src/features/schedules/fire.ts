@@ -12,7 +12,6 @@ import type { Outgoing } from '../../messaging/envelope/push.ts';
 import { planAdmittedPush } from '../../messaging/push/push.ts';
 import { derivedId } from '../../messaging/push/derived-id.ts';
 import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
-import { hasEnvelopes } from '../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
@@ -128,9 +127,7 @@ export function appendRun(
   txn: string,
   dueMs: number,
 ): Run | Refused {
-  const headers = hasEnvelopes(context.state)
-    ? withDueTime(definition.headers, dueMs)
-    : definition.headers;
+  const headers = withDueTime(definition.headers, dueMs);
   const message = {
     queue: definition.queue,
     txn,

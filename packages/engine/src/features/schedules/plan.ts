@@ -1,7 +1,7 @@
 // Creates, changes, pauses, runs and deletes schedules. Every refusal comes before the first effect.
 
 import { cloneBytes, formatUuid } from '@queen-ts/base';
-import { isGranted, scheduleTxn, SEALING, versionOfCapability } from '@queen-ts/protocol';
+import { isGranted, scheduleTxn, SEALING } from '@queen-ts/protocol';
 import type {
   OutcomeFor,
   PutScheduleCommand,
@@ -17,7 +17,6 @@ import { refusePaused } from '../../messaging/push/paused.ts';
 import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
 import { derivedId } from '../../messaging/push/derived-id.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
-import { hasEnvelopes, oldSchedulePut } from '../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
@@ -115,9 +114,7 @@ function put(
     context.quotas.refuseStateGrowth(context, growth) ??
     admitKvCall(context, 'write');
   if (refusal !== undefined) return refusal;
-  context.emit(
-    hasEnvelopes(state) ? { kind: 'scheduleSet', key, row: value } : oldSchedulePut(key, row),
-  );
+  context.emit({ kind: 'scheduleSet', key, row: value });
   return outcomeOf(old === undefined ? 'created' : 'updated', row);
 }
 
@@ -142,13 +139,11 @@ function runNow(context: PlanContext, name: string, row: ScheduleRow): ScheduleO
   if ('kind' in run) return run;
   noteRun(context, name, row);
   const key = tableKey(context.scope.tenant, name);
-  const { state } = context;
-  const isDated = state.clusterVersion >= versionOfCapability('manualRunDates');
   context.emit({
     kind: 'scheduleManualRuns',
     key,
     manualRuns: (row.manualRuns ?? 0) + 1,
-    ...(isDated && { lastManualMs: cycleDateMs(state) }),
+    lastManualMs: cycleDateMs(context.state),
   });
   context.mention(row.definition.queue, row.definition.partition);
   return { ...outcomeOf('queued', row), transactionId, jobId: run.jobId };

@@ -1,7 +1,6 @@
 // Remembers that the data was served with authentication or tenants. As replicated state, that reaches every backup,
 // standby and new member, so that a node which lacks the settings can refuse to start.
 
-import { versionOfCapability } from '@queen-ts/protocol';
 import type { EngineFeature } from '../../state/feature.ts';
 import type { Protection } from '../../state/limits.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -19,7 +18,6 @@ export function servedWith(state: State): ReadonlySet<Protection> {
 /** Records those of the leader's protections that are new. */
 export function planProtections(context: PlanContext): void {
   const { state, limits } = context;
-  if (state.clusterVersion < versionOfCapability('servedWith')) return;
   for (const protection of limits.protections ?? [])
     if (!servedWith(state).has(protection)) context.emit({ kind: 'servedWith', protection });
 }

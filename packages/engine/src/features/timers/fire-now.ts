@@ -1,6 +1,5 @@
 // Fires one timer before it is due, at an operator's request.
 
-import { versionOfCapability } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
@@ -34,9 +33,7 @@ export function planFireTimer(
   }
   context.emit({ kind: 'timerDelete', key });
   context.mention(queue, record.partition);
-  const isDuplicate =
-    fires.duplicate > duplicatesBefore &&
-    state.clusterVersion >= versionOfCapability('duplicateFires');
+  const isDuplicate = fires.duplicate > duplicatesBefore;
   return { kind: 'fireTimer', txn: record.txn, ...(isDuplicate && { duplicate: true }) };
 }
 

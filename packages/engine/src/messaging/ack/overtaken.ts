@@ -4,13 +4,13 @@
 import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS } from '@queen-ts/protocol';
 import { without } from '../../state/overtaken.ts';
 import type { OvertakenLease } from '../../state/overtaken.ts';
+import { Overtaken } from '../../state/overtaken.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { fileDeadLetter } from '../dead-letters/file.ts';
 import { isConflated } from '../pop/leases.ts';
 import { searchRanges } from './ack-search.ts';
 import type { AckWork, FoundCursor } from './ack-work.ts';
-import { changeOvertaken, overtakenOf } from './overtaken-feature.ts';
 import { isAscending } from './settle.ts';
 import type { Settling } from './settle.ts';
 
@@ -58,7 +58,7 @@ export function noteOvertaken(
   if (bounds.length === 0) return;
   const group = cursors.index.groupOf(cursorRow);
   const partition = partitions.number.get(cursors.index.partitionOf(cursorRow));
-  changeOvertaken(context, { kind: 'overtaken', group, partition, leaseId, bounds });
+  context.emit({ kind: 'overtaken', group, partition, leaseId, bounds });
 }
 
 /** Decides those of `items` that name an overtaken message, and replaces their verdicts. */
@@ -94,7 +94,7 @@ export function settleOvertaken(
   }
   if (decided.length === 0) return;
   const named = { group: cursor.group.number, partition: target.partition, offsets: decided };
-  changeOvertaken(context, { kind: 'overtakenNamed', ...named });
+  context.emit({ kind: 'overtakenNamed', ...named });
 }
 
 /** The ranges of a target's lease, as far as they are retained and no seek has brought them back. */
@@ -103,7 +103,7 @@ function rangesOfTarget(
   { command, target }: AckWork,
   { group, partitionRow, cursorRow }: FoundCursor,
 ): Parameters<typeof searchRanges>[2] {
-  const all = overtakenOf(state).of({ group: group.number, partition: target.partition });
+  const all = state.feature(Overtaken).of({ group: group.number, partition: target.partition });
   for (const { ranges } of all) state.openBlocks.charge(ranges.length * RANGE_COST_BYTES);
   const first = target.items[0]!;
   const own =

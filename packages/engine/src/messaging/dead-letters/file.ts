@@ -4,7 +4,6 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import { copyMessage, copySizeMax, EFFECT, TRANSACTION_ID_BYTES_MAX } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
-import { hasEnvelopes } from '../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { Priorities } from '../../state/pools/priorities.ts';
 import { SEALED_TEXT_OVERHEAD } from '../../state/sealed-text.ts';
@@ -56,7 +55,7 @@ export function fileDeadLetter(context: PlanContext, letter: DeadLetter): void {
   const queue = state.queueOf(state.partitions.numbers.get(letter.partition))!;
   // A block has no priorities, so this is the one with which the message was delivered.
   const priority = state.feature(Priorities).from(letter.partition, letter.offset);
-  if (priority > 0 && hasEnvelopes(state)) payload.raw(Uint8Array.of(PRIORITY_MARK, priority));
+  if (priority > 0) payload.raw(Uint8Array.of(PRIORITY_MARK, priority));
   payload.raw(encodeUtf8(storedError(state, queue, letter.error, ERROR_BYTES_MAX)));
   if (letter.details !== undefined) {
     payload.u8(DETAILS_MARK);

@@ -1,7 +1,6 @@
 // Reads pools, and what their keys use.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import { versionOfCapability } from '@queen-ts/protocol';
 import type {
   CommandOf,
   KeyOverride,
@@ -112,8 +111,7 @@ export function planReadPoolKeys(
   const { state, scope } = context;
   return changingPools(state, () => {
     const outcome = stepOverKeys(context, command, true);
-    if (!outcome.isFound || state.clusterVersion < versionOfCapability('groupHolds'))
-      return outcome;
+    if (!outcome.isFound) return outcome;
     const pool = state.feature(RunningPools).get({ tenant: scope.tenant, name: command.pool })!;
     return { ...outcome, groupHolds: groupHoldsOf(state, pool, outcome.keys) };
   });

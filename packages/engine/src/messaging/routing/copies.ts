@@ -31,14 +31,10 @@ export class Copies {
   readonly #producerSub: string | null;
   readonly #sealing: number;
 
-  /** @param keeps what each copy has of its original. */
-  constructor(
-    producerSub: string | null,
-    sealing: number,
-    keeps: { readonly offset: boolean; readonly time: boolean },
-  ) {
-    this.#originalOffsets = keeps.offset ? [] : undefined;
-    this.#originalTimesUs = keeps.time ? [] : undefined;
+  /** @param keepsOriginals whether each copy has the offset and the time of its original. */
+  constructor(producerSub: string | null, sealing: number, keepsOriginals: boolean) {
+    this.#originalOffsets = keepsOriginals ? [] : undefined;
+    this.#originalTimesUs = keepsOriginals ? [] : undefined;
     this.#producerSub = producerSub;
     this.#sealing = sealing;
   }

@@ -13,7 +13,6 @@ import {
   NO_OPENER,
   PayloadFields,
   SEALING,
-  versionOfCapability,
 } from '@queen-ts/protocol';
 import type { LogPosition, PayloadReader } from '@queen-ts/protocol';
 import { Priorities } from '../../state/pools/priorities.ts';
@@ -270,12 +269,7 @@ export class Pass {
     const plain = mustSeal ? message.payload : undefined;
     const payload = plain && this.#cipher!.seal(plain, message.bindingIn(queue.name, partition));
     const sealing = wasSealed || mustSeal ? SEALING.SEALED : SEALING.WAIVED;
-    reader.copies ??= new Copies(message.block.producerSub, sealing, {
-      offset: queue.isHidden,
-      time:
-        queue.isHidden &&
-        this.#context.state.clusterVersion >= versionOfCapability('originalTimes'),
-    });
+    reader.copies ??= new Copies(message.block.producerSub, sealing, queue.isHidden);
     reader.copies.add(message, partition, payload);
     const bytes = MESSAGE_BYTES + message.block.frameSize(message.ordinal);
     this.#batchBytes += bytes;

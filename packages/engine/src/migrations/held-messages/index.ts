@@ -1,24 +1,16 @@
-// How held jobs and schedules kept their messages before envelopes. Members of release 0.6.0 read nothing else, so these
-// forms are also written until the cluster version is 8.
+// How held jobs and schedules kept their messages before envelopes. A schedule's row is built when an effect is applied,
+// so the replay of an entry below cluster version 8 still gives it the old form.
 
-import { ByteReader, ByteWriter } from '@queen-ts/base';
-import { splitContent, versionOfCapability } from '@queen-ts/protocol';
-import type { EffectOf, ScheduleDefinition, ScheduleRow } from '@queen-ts/protocol';
+import { ByteReader } from '@queen-ts/base';
+import type { ByteWriter } from '@queen-ts/base';
+import { splitContent } from '@queen-ts/protocol';
+import type { ScheduleDefinition } from '@queen-ts/protocol';
 import { ENVELOPE_VERSION } from '../../messaging/envelope/envelope.ts';
 import type { Envelope } from '../../messaging/envelope/envelope.ts';
 
-/** Whether every member reads envelopes without a stamp, and the priority of a dead letter. */
+/** Whether an effect that changes a schedule leaves its row with an envelope. */
 export function hasEnvelopes({ clusterVersion }: { readonly clusterVersion: number }): boolean {
-  return clusterVersion >= versionOfCapability('envelopes');
-}
-
-export function encodeOldJobMessage(envelope: Envelope): Uint8Array {
-  const { producerSub, priority, headers, payload } = envelope;
-  const writer = new ByteWriter({ capacity: payload.length + 16 });
-  writer.string(JSON.stringify(priority ? [producerSub, priority] : producerSub));
-  writer.raw(headers);
-  writer.raw(payload);
-  return writer.written();
+  return clusterVersion >= 8;
 }
 
 /** Undefined for an envelope. The old form starts with the size of a JSON text, which is never 1. */
@@ -62,9 +54,4 @@ export function readOldScheduleMessage(reader: ByteReader, flags: number): OldMe
     headers: reader.raw(reader.varint()),
     payload: reader.raw(reader.varint()),
   };
-}
-
-/** Its apply keeps the manual runs of the row that it replaces. */
-export function oldSchedulePut(key: Uint8Array, row: ScheduleRow): EffectOf<'schedulePut'> {
-  return { kind: 'schedulePut', key, ...row };
 }

@@ -30,7 +30,7 @@ import {
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { hasArchive, setSide } from '../records/write.ts';
+import { setSide } from '../records/write.ts';
 import type { ArchivedJob } from './page.ts';
 import { archivedExpiryUs, writePage } from './pages.ts';
 
@@ -78,7 +78,6 @@ export const ARCHIVE_PASSES: BackgroundWork = dueRows({
   job: 'job upkeep',
   table: (state) => state.feature(Jobs).lists.passes.table,
   turns: byQueue,
-  isHeld: (state) => !hasArchive(state),
   itemsMax: VISITS_MAX,
   plan(context, { key }) {
     if (context.isDiskFull) return 'blocked';

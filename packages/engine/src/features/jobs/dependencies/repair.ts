@@ -1,7 +1,7 @@
 // Opens failed jobs again: one on request, the failed children of a parent, and the jobs that failed with a dependency.
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { SEALING, versionOfCapability } from '@queen-ts/protocol';
+import { SEALING } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
 import { readDeadLetter } from '../../../messaging/dead-letters/record.ts';
@@ -182,8 +182,7 @@ export function stepRetry(context: PlanContext, tenant: string, row: Row): void 
 function repairLater(context: PlanContext, root: number, { tenant, serial }: Job): void {
   const { state } = context;
   const job = state.feature(Jobs).get(serial)!;
-  if (isSuspended(job) && state.clusterVersion >= versionOfCapability('deepRepairs'))
-    setFlag(context, job, JOB_FLAG.REPAIRS);
+  if (isSuspended(job)) setFlag(context, job, JOB_FLAG.REPAIRS);
   const key = sideKey(tenant, SIDE.REPAIR, root, serial);
   setSide(context, key, numbersKey(0, 0), state.nowUs);
 }

@@ -42,7 +42,7 @@ export function placeChildren(
     if (item.isUnplaced !== true) return item;
     const { queue, payload, id = mintedJobId(idBase, position) } = item;
     if (!names.has(queue)) names.set(queue, ownPartition(context, queue, parent, group));
-    const partition = names.get(queue) ?? defaultPartition(item.priority, state);
+    const partition = names.get(queue) ?? defaultPartition(item.priority);
     const isUsable =
       partition !== item.partition &&
       (hasRoom || rowNamed(state, scope.queueNamed(queue), partition) !== 0) &&

@@ -33,7 +33,7 @@ import { isSuspended, priorityOfJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { hasArchive, storeJob } from '../records/write.ts';
+import { storeJob } from '../records/write.ts';
 
 /** Jobs that outnumber the messages which they keep move at most this often, however short the retention is. */
 const RARELY_US = 86_400_000_000;
@@ -41,7 +41,7 @@ const RARELY_US = 86_400_000_000;
 /** See `JobEvents.moveWaiting`. */
 export function moveWaiting(context: PlanContext, row: number): boolean {
   const { state } = context;
-  if (!hasArchive(state) || context.isDiskFull || state.maintenance.pushPaused) return true;
+  if (context.isDiskFull || state.maintenance.pushPaused) return true;
   const costEnd = state.openBlocks.costBytes + STEP_WORK * COST_BYTES_PER_WORK;
   for (const group of state.queueOf(row)!.groups) {
     const at = { group, row };

@@ -17,22 +17,14 @@ export function pageCountOf({ count, recordBytes }: JobRows): number {
   return Math.min(count, 2 * Math.ceil(bytes / PAGE_BYTES_MAX));
 }
 
-/**
- * Cuts `count` rows into exactly `pageCount` pages. Each is valid until the next.
- * @param isSorted release 0.6.0 reads only ascending serials.
- */
+/** Cuts `count` rows into exactly `pageCount` pages. Each is valid until the next. */
 export function* pagesOf(
   jobs: FrozenJobs,
   { count, pageCount }: Readonly<Record<'count' | 'pageCount', number>>,
-  isSorted: boolean,
 ): Generator<Uint8Array> {
-  const { serial: serials } = jobs;
-  const rows = isSorted
-    ? [...jobs.liveRows()].sort((a, b) => serials.get(a) - serials.get(b))
-    : jobs.liveRows();
   const out = new ByteWriter({ capacity: PAGE_BYTES_MAX });
   let [rowsLeft, pagesLeft] = [count, pageCount];
-  for (const row of rows) {
+  for (const row of jobs.liveRows()) {
     let job = jobs.stored(row);
     const isFull = out.length + STORED_ROW_BYTES + job.record.length > PAGE_BYTES_MAX;
     if (out.length > 0 && (isFull || rowsLeft < pagesLeft)) {

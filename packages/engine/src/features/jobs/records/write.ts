@@ -1,12 +1,10 @@
 // Every change of a record passes here, so that its version, its deadline and its side rows follow.
 
 import { assert, encodeUtf8 } from '@queen-ts/base';
-import { versionOfCapability } from '@queen-ts/protocol';
 import type { JobReport, JobState } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
-import { KvState } from '../../kv/state.ts';
 import type { FoundInArchive } from '../archive/state.ts';
 import { addSerial, vacate } from '../archive/pages.ts';
 import { copiedHistory } from '../history/chunks.ts';
@@ -40,8 +38,6 @@ import { Jobs } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;
 
-const ARCHIVE_VERSION = versionOfCapability('jobArchive');
-
 /** How long an acked job waits for the result that its worker has announced. */
 const RESULT_WAIT_US = 60_000_000;
 
@@ -67,11 +63,6 @@ export interface Acked {
 
 /** The work of changing a record with its indexes. */
 const JOB_WORK = 2 * WORK.ROW;
-
-/** Whether plain jobs start and end by effects of their own, and finished jobs go to the archive. */
-export function hasArchive({ clusterVersion }: State): boolean {
-  return clusterVersion >= ARCHIVE_VERSION;
-}
 
 function deadlineOf(job: Job): number {
   return Math.min(overdueUs(job), deadlineOfPhase(job));
@@ -212,7 +203,7 @@ function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): v
     ? old.places
     : [])
     setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
-  if (job && isAtRest(job) && !isAtRest(old) && hasArchive(context.state))
+  if (job && isAtRest(job) && !isAtRest(old))
     setSide(context, sideKey(tenant, SIDE.RESULTS, serial), numbersKey(0), nowUs + COPY_DELAY_US);
   const freesChildren = isDurable(old)
     ? mayGoOn(old) && !(job && mayGoOn(job))
@@ -294,7 +285,6 @@ export function keepLink(
 /** The record after a change that clients see. */
 export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   const job: JobDraft = { ...old };
-  if (!hasArchive(state)) job.version = state.feature(KvState).nextVersion;
   job.updatedUs = state.nowUs;
   Object.assign(job, change);
   const isOpen = isOpenState(job.state);

@@ -1,11 +1,6 @@
 // A submit with `followUp` whose key an open job has. Its payload must still run, after that job.
 
-import {
-  isDefaultPartition,
-  jobTransactionId,
-  SEALING,
-  versionOfCapability,
-} from '@queen-ts/protocol';
+import { isDefaultPartition, jobTransactionId, SEALING } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { JOB_FLAG, flagsWithPriority, hasFlag, isHeldJob } from '../records/record.ts';
@@ -68,9 +63,8 @@ export function followUp(
     envelopeOfJob({ ...item, partition: job.partition, payload }, producerSub),
   );
   const flags = flagsWithPriority(job.flags, item.priority);
-  const { nowUs, clusterVersion } = context.state;
-  const isDelayed = item.delayUs > 0 || job.dueUs > nowUs;
-  if (isDelayed && clusterVersion >= versionOfCapability('followUpDelays')) {
+  const { nowUs } = context.state;
+  if (item.delayUs > 0 || job.dueUs > nowUs) {
     const latestUs = Math.max(nowUs, job.submittedUs + (item.delayUsMax ?? Infinity));
     const dueUs = item.delayUs && Math.min(nowUs + item.delayUs, latestUs);
     const endByUs = endByUsOf(context.scope.queueNamed(job.queue), dueUs || nowUs);

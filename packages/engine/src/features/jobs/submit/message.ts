@@ -19,11 +19,7 @@ import type { Outgoing } from '../../../messaging/envelope/push.ts';
 import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { derivedId } from '../../../messaging/push/derived-id.ts';
-import {
-  decodeOldJobMessage,
-  encodeOldJobMessage,
-  hasEnvelopes,
-} from '../../../migrations/held-messages/index.ts';
+import { decodeOldJobMessage } from '../../../migrations/held-messages/index.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { chargeWork, partitionWork } from '../../../state/work.ts';
@@ -107,9 +103,8 @@ export function entryOfJob({ state, scope }: PlanContext, job: Job, offset: numb
 
 /** Keeps a job's message in its side row. */
 export function holdMessage(context: PlanContext, job: Job, envelope: Envelope): void {
-  const bytes = (hasEnvelopes(context.state) ? encodeEnvelope : encodeOldJobMessage)(envelope);
   const key = sideKey(job.tenant, SIDE.MESSAGE, job.serial);
-  setSide(context, key, storeData(context, job.serial, bytes));
+  setSide(context, key, storeData(context, job.serial, encodeEnvelope(envelope)));
 }
 
 /** A copy of the message of a held job. */

@@ -1,14 +1,9 @@
 // Finds the job that an id, a transaction id or a key names. A name that a caller with limited grants has chosen never
 // answers another caller's submit, unless that is to the same partition.
 
-import {
-  allows,
-  DEFAULT_PARTITION,
-  isDefaultPartition,
-  TASK_GROUP,
-  versionOfCapability,
-} from '@queen-ts/protocol';
+import { allows, DEFAULT_PARTITION, isDefaultPartition, TASK_GROUP } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
+import { oldMergedKey } from '../../../migrations/merged-ids/index.ts';
 import type { Scope } from '../../../state/tenancy/scope.ts';
 import { chargeWork } from '../../../state/work.ts';
 import { mayUseJob } from '../access.ts';
@@ -32,18 +27,12 @@ export function aliasOf(
 }
 
 /** Undefined unless a repeat of the item can be recognised only by its id. */
-export function mergedKey(
-  scope: Scope,
-  item: JobItem,
-  clusterVersion = scope.state.clusterVersion,
-): Uint8Array | undefined {
+export function mergedKey(scope: Scope, item: JobItem): Uint8Array | undefined {
   const { state, tenant } = scope;
   const { queue, partition, id, followUp, transactionId } = item;
   if (!followUp || id === undefined || transactionId !== undefined) return undefined;
   const hashes = hashOfNames(state, tenant, queue, partition, id);
-  return clusterVersion < versionOfCapability('mergedIdsByQueue')
-    ? sideKey(tenant, SIDE.MERGED, ...hashes)
-    : sideKey(tenant, SIDE.MERGED, scope.queueNamed(queue)?.number ?? 0, ...hashes);
+  return sideKey(tenant, SIDE.MERGED, scope.queueNamed(queue)?.number ?? 0, ...hashes);
 }
 
 /** The job that an earlier submit to the partition got for this transaction id, or for this follow-up's id. */
@@ -52,8 +41,7 @@ export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
   const key = alias ? sideKey(scope.tenant, SIDE.ALIAS, ...alias) : mergedKey(scope, item);
   if (key === undefined) return undefined;
   const jobs = scope.state.feature(Jobs);
-  // The rows of cluster version 7 last for ten minutes after the upgrade.
-  const row = jobs.side.get(key) ?? (alias ? undefined : jobs.side.get(mergedKey(scope, item, 7)!));
+  const row = jobs.side.get(key) ?? (alias ? undefined : jobs.side.get(oldMergedKey(scope, item)));
   const job = row
     ? jobs.get(lastNumber(row.value))
     : alias && jobs.archive.withAlias(scope.tenant, alias);

@@ -2,7 +2,7 @@
 // jobs since its admission.
 
 import { assert, idPlus } from '@queen-ts/base';
-import { PUSH_STATUS, SEALING, versionOfCapability } from '@queen-ts/protocol';
+import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol';
 import { pushOfEnvelopes } from '../../../messaging/envelope/push.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
@@ -16,7 +16,7 @@ import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } fro
 import { JOB_FLAG, flagsWithPriority, isOpenState, newJob } from '../records/record.ts';
 import type { Job, JobDraft } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { changedJob, hasArchive, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
+import { changedJob, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
 import { CatchUp } from '../catch-up.ts';
 import { aliasOf, jobOfAlias, mergedKey } from './names.ts';
 import type { Submitter } from './names.ts';
@@ -122,7 +122,7 @@ export class Submission {
     draft.submitter = this.#submitter.hash;
     draft.parent = this.#parent?.serial ?? 0;
     draft.parentStep = this.#parent?.step ?? 0;
-    draft.alias = hasArchive(state) ? aliasOf(scope, item) : undefined;
+    draft.alias = aliasOf(scope, item);
     let job: Job = draft;
     if (after !== undefined) job = withDependencies(context, job, [after.id]);
     if (item.dependsOn.length > 0)
@@ -169,7 +169,7 @@ export class Submission {
   /** The caller counts on the child that it has found. A step does so only while its job waits, which its link shows. */
   #keepForCaller(serial: number): void {
     const context = this.#context;
-    if (this.#parent || context.state.clusterVersion < versionOfCapability('foundJobs')) return;
+    if (this.#parent) return;
     if (isOpenState(this.#jobs.stateOf(serial)))
       setFlag(context, this.#jobs.get(serial)!, JOB_FLAG.FOUND);
   }
