@@ -209,7 +209,7 @@ export { newSettleOutcome } from './entry/outcomes/receipt-outcome.ts';
 export { singleEffects, type SingleEffect } from './entry/single-effects.ts';
 export { BrokerError, ERRORS, type ErrorCode } from './errors.ts';
 export { Calendar, type ClockStep } from './features/clock/calendar.ts';
-export { capabilitiesAt, versionOfCapability } from './features/cluster-version/capabilities.ts';
+export { capabilitiesAt } from './features/cluster-version/capabilities.ts';
 export { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from './features/cluster-version/feature.ts';
 export { raisedVersionOf } from './features/cluster-version/raised-version.ts';
 export {

@@ -3,13 +3,7 @@
 import { utf8Size } from '@queen-ts/base';
 import type { WriteCommand } from '@queen-ts/cluster';
 import type { EngineView, Read } from '@queen-ts/engine';
-import {
-  BrokerError,
-  DEFAULT_TENANT,
-  nameBudgetError,
-  QueryReader,
-  versionOfCapability,
-} from '@queen-ts/protocol';
+import { BrokerError, DEFAULT_TENANT, nameBudgetError, QueryReader } from '@queen-ts/protocol';
 import type { OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadlineIn } from '../edge.ts';
 import type { Edge, HotEdge } from '../edge.ts';
@@ -42,18 +36,6 @@ export function awaitOwnWrites(edge: Edge): Promise<void> {
   return readState(edge, function* () {
     yield;
   });
-}
-
-/** Refuses a request that a member of an older release would misread. `what` names it in the error. */
-export async function requireCapability(edge: Edge, name: string, what: string): Promise<void> {
-  const needed = versionOfCapability(name);
-  const version = await readState(edge, function* (view) {
-    if (view.spend(1)) yield;
-    return view.state.clusterVersion;
-  });
-  if (version >= needed) return;
-  const message = `${what} needs cluster version ${needed}: upgrade every member, and do not hold the version`;
-  throw new BrokerError('cluster_version', message);
 }
 
 /** Commands with a single kind of outcome; a transaction may also be rolled back. */

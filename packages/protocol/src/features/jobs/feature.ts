@@ -3,7 +3,6 @@
 import type { Sealing } from '../../block/sealing.ts';
 import type { Id128 } from '../../commands/ids.ts';
 import type { SentMessage } from '../../commands/sent-message.ts';
-import { versionOfCapability } from '../cluster-version/capabilities.ts';
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { bytesRecord, storedRecord } from '../../records/stored-record.ts';
@@ -81,10 +80,6 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: ({ calls, items }) =>
-    versionOfCapability(
-      calls || items.some((it) => it.delayUsMax ?? it.ifIndependent) ? 'durableSteps' : 'jobs',
-    ),
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items, calls }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, bytesOfWrite(calls)),

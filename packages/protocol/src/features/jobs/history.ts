@@ -3,7 +3,6 @@
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { storedRecord } from '../../records/stored-record.ts';
-import { versionOfCapability } from '../cluster-version/capabilities.ts';
 import type { FeatureCommandTraits } from '../feature.ts';
 import { JOB_STATES } from './convention.ts';
 import type { JobHolder } from './convention.ts';
@@ -68,7 +67,6 @@ export const WRITE_HISTORIES: FeatureCommandTraits<
   checksOwnGrants: true,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: versionOfCapability('durableSteps'),
   namedQueues: () => [],
   payloadBytes: ({ writes }) => writes.reduce((sum, it) => sum + bytesOfWrite(it), 0),
 };
@@ -92,7 +90,6 @@ export const SEND_EVENT: FeatureCommandTraits<JobEventCommand, RecordOf<typeof E
   checksOwnGrants: true,
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: versionOfCapability('durableSteps'),
   namedQueues: () => [],
   payloadBytes: ({ json }) => json.length,
 };

@@ -228,7 +228,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   const queue = textIn(sent, 'queue');
   if (queue === undefined) throw bad('queue is missing: send the name of a queue');
   const priority = priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined);
-  const partition = textIn(sent, 'partition') ?? defaultPartition(priority, context.cluster);
+  const partition = textIn(sent, 'partition') ?? defaultPartition(priority);
   const group = textIn(sent, 'group');
   const tooLong = nameBudgetError({
     tenant: utf8Size(context.tenant),

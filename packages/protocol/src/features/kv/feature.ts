@@ -3,8 +3,6 @@
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf, StoredRecord } from '../../records/stored-record.ts';
-import { versionOfCapability } from '../cluster-version/capabilities.ts';
-import { CLUSTER_VERSION_MIN } from '../cluster-version/feature.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Limits of KV. Sizes are bytes of UTF-8. */
@@ -167,8 +165,6 @@ const KV_CALL: FeatureCommandTraits<KvCommand, KvOutcome> = {
   outcome: KV_OUTCOME,
   priority: 'store',
   growsDisk: ({ ops }) => ops.some(storesValue),
-  clusterVersion: ({ ops }) =>
-    ops.some((op) => 'keepTtl' in op) ? versionOfCapability('keptExpiry') : CLUSTER_VERSION_MIN,
   payloadBytes: ({ ops }) =>
     ops.reduce((sum, op) => sum + ('value' in op ? op.value.length : 0), 0),
 };

@@ -3,23 +3,12 @@
 import { DEFAULT_PARTITION } from '../../limits.ts';
 import { POOL_LIMITS } from './feature.ts';
 
-/** Below it, a leader may not know that these partitions share their transaction ids, and would store a repeat again. */
-const PRIORITY_PARTITIONS_VERSION = 8;
-
-/** The part of a parser's context that places a message without a partition. */
-export interface Placing {
-  /** Absent: it has the latest version. */
-  readonly cluster?: { readonly clusterVersion: number } | undefined;
-}
-
 /**
  * The partition of a message, job or timer that names none. Each priority has its own, because a priority moves only
  * whole partitions. The SDK has the same rule.
  */
-export function defaultPartition(priority = 0, cluster?: Placing['cluster']): string {
-  return priority === 0 || (cluster?.clusterVersion ?? Infinity) < PRIORITY_PARTITIONS_VERSION
-    ? DEFAULT_PARTITION
-    : `${DEFAULT_PARTITION}.priority-${priority}`;
+export function defaultPartition(priority = 0): string {
+  return priority === 0 ? DEFAULT_PARTITION : `${DEFAULT_PARTITION}.priority-${priority}`;
 }
 
 /** Whether {@link defaultPartition} gives this name for some priority. */

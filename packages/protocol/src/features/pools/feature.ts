@@ -5,7 +5,6 @@ import type { Rate, SetPauseCommand } from '../../messaging/flow-control/feature
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { versionOfCapability } from '../cluster-version/capabilities.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 
 /** Lengths are in UTF-16 code units. */
@@ -202,7 +201,6 @@ const READ_MEMORY: FeatureCommandTraits<
   kind: 'readPoolMemory',
   outcome: READ_MEMORY_OUTCOME,
   priority: 'store',
-  clusterVersion: versionOfCapability('poolMemory'),
 };
 
 /** The feature, as `features.ts` lists it. */

@@ -19,7 +19,6 @@ import { shown } from '../../json/shown.ts';
 import { stringAt } from '../../json/strings.ts';
 import { refuseSub } from '../../messaging/push/request.ts';
 import { defaultPartition } from '../pools/default-partition.ts';
-import type { Placing } from '../pools/default-partition.ts';
 import { priorityOf } from '../pools/priority.ts';
 import { decodeBase64 } from './base64.ts';
 import type { ScheduleOperation, TimerAddress, TimerOperation, TimersCommand } from './feature.ts';
@@ -68,7 +67,7 @@ type Field = (typeof FIELDS.names)[number];
 const SERVER_OWNED = /^(_|(producerSub|messageId|deliverAt|attempts|tenant|tenantId)$)/;
 
 /** The settings of a node that parsing depends on. */
-export interface TimerSettings extends Placing {
+export interface TimerSettings {
   readonly headerLimits?: HeaderLimits | undefined;
   readonly timerLimits?: TimerLimits | undefined;
   /** Decompresses a payload with `payloadZstd`. Absent: such payloads are refused. */
@@ -121,7 +120,6 @@ export function readTimerOperations(
     tenantBytes: utf8Size(context.tenant),
     headerLimits: context.headerLimits ?? HEADER_LIMITS_DEFAULT,
     timerLimits,
-    cluster: context.cluster,
     unzstd: context.unzstd,
     payloadScanner: new JsonScanner(),
     payloads: new ByteWriter({
@@ -160,7 +158,7 @@ export function timerNameProblem(name: string): string | undefined {
 }
 
 /** What the operations of one request share. */
-interface OperationContext extends Pick<TimerSettings, 'cluster' | 'unzstd'> {
+interface OperationContext extends Pick<TimerSettings, 'unzstd'> {
   readonly tenantBytes: number;
   readonly headerLimits: HeaderLimits;
   readonly timerLimits: TimerLimits;
@@ -210,9 +208,7 @@ class OperationReader {
   }
 
   #schedule({ queue, timerKey }: TimerAddress, txn: string | undefined): ScheduleOperation {
-    const partition =
-      this.#optionalText('partition') ??
-      defaultPartition(priorityOf(this.#sent), this.#context.cluster);
+    const partition = this.#optionalText('partition') ?? defaultPartition(priorityOf(this.#sent));
     const tooLong = nameBudgetError({
       tenant: this.#context.tenantBytes,
       queue: utf8Size(queue),

@@ -8,7 +8,6 @@ import type { HeaderLimits } from '../../block/message-headers.ts';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../../commands/commands.ts';
 import type { Refused } from '../../commands/outcomes.ts';
 import { isDefaultPartitionAt } from '../../features/pools/default-partition.ts';
-import type { Placing } from '../../features/pools/default-partition.ts';
 import { NAME_ROW, NameTable } from '../../input/name-table.ts';
 import { nameBudgetError } from '../../input/names.ts';
 import { isOddName } from '../../input/odd-names.ts';
@@ -29,7 +28,7 @@ const ITEMS_KEPT_MAX = 16_384;
 const TEXT_SIZE_KEPT_MAX = 1024 * 1024;
 
 /** What the reading depends on besides the body. */
-export interface PushItemsContext extends Placing {
+export interface PushItemsContext {
   readonly hashKey: HashKey;
   /** Size of the tenant's name in bytes. */
   readonly tenantSize: number;

@@ -191,7 +191,7 @@ export class PushItems extends PushColumns {
     // The next item may look the same, and belong to another group.
     this.#runQueueStart = ABSENT;
     if (!this.#readQueue(context)) return FAILED;
-    const name = encodeUtf8(defaultPartition(priority, context.cluster));
+    const name = encodeUtf8(defaultPartition(priority));
     return this.takeGroup(this.#queue, this.stage(name, 0, name.length), context);
   }
 

@@ -22,7 +22,6 @@ import { FAILED } from '../../json/scanner.ts';
 import { NameSet } from '../../json/strings.ts';
 import { PRODUCER_SUB_BYTES_MAX } from '../../limits.ts';
 import type { DelaySettings } from './item-delays.ts';
-import type { Placing } from '../../features/pools/default-partition.ts';
 import type { PushColumns } from './push-columns.ts';
 import { PushItems } from './push-items.ts';
 
@@ -30,7 +29,7 @@ const FIELD_NAMES = new NameSet(['items']);
 const FORM = 'send {"items":[{"queue":"…","payload":…}]}';
 
 /** What parsing depends on besides the body. */
-export interface PushContext extends Placing {
+export interface PushContext {
   /** Key of the cluster's transaction-id hash. */
   readonly hashKey: HashKey;
   /** Mints an id with `count` fresh ids from it on in the low word. */
@@ -117,9 +116,8 @@ function* readBody(
     if (end < 0 || !scanner.expectEnd(end)) return refuseMalformed(scanner);
     return refuse('bad_body', `the body must be an object: ${FORM}`);
   }
-  const { hashKey, headerLimits, delaySettings, cluster } = context;
+  const { hashKey, headerLimits, delaySettings } = context;
   const itemsContext = {
-    cluster,
     hashKey,
     headerLimits,
     delaySettings,

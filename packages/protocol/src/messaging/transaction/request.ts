@@ -280,9 +280,9 @@ class TransactionParser {
 
   *#readPush(spans: MemberSpans, start: number, place: string): Generator<void, void> {
     const push = this.#push;
-    const { cluster, hashKey, headerLimits, tenant } = this.#context;
+    const { hashKey, headerLimits, tenant } = this.#context;
     const tenantSize = utf8Size(tenant);
-    const items = { cluster, hashKey, tenantSize, keepsTraceIds: true, headerLimits };
+    const items = { hashKey, tenantSize, keepsTraceIds: true, headerLimits };
     const before = push.count;
     if (spans.isNone(this.#body, OPERATION.ITEMS)) {
       push.placeOf = () => place;

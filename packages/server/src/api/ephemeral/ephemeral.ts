@@ -7,22 +7,12 @@ import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { parseQuery } from '../../http/request/query.ts';
 import { rawQuery } from '../../http/request/target.ts';
-import type { Call } from '../contract/index.ts';
-import { readState, requireCapability } from '../control.ts';
+import { readState } from '../control.ts';
 import { methodNotAllowed } from '../mounting/unknown.ts';
 import { requestIds } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
 import type { Handler } from '../route.ts';
 import { WaitingEphemeralPop } from './ephemeral-pop.ts';
-
-/** Whether a request is for all nodes, and not only this one. */
-export async function isForAll({
-  edge,
-  query,
-}: Call<unknown, { allNodes: boolean }>): Promise<boolean> {
-  if (query.allNodes) await requireCapability(edge, 'ephemeralTotals', 'allNodes');
-  return query.allNodes;
-}
 
 export function popHandler(edge: Edge): Handler {
   const responses = edge.ephemeralPops;

@@ -25,14 +25,7 @@ import {
 import { awaitOwnWrites, submitCommand } from '../control.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
 import type { Handler } from '../route.ts';
-import {
-  accepted,
-  isForAll,
-  popHandler,
-  readOwn,
-  refuseJoinedIfSilent,
-  requestIdOf,
-} from './ephemeral.ts';
+import { accepted, popHandler, readOwn, refuseJoinedIfSilent, requestIdOf } from './ephemeral.ts';
 import * as schemas from './schemas.ts';
 
 const ALL_NODES = {
@@ -261,10 +254,9 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
       ),
     },
     errors: ['bad_request', 'ephemeral_bad_request', 'body_too_large', 'overloaded', 'internal'],
-    async handle(call) {
-      const { edge, write, body } = call;
+    async handle({ edge, write, body, query }) {
       const { queue } = accepted(parseEphemeralReset(body));
-      const method = (await isForAll(call)) ? 'resetAll' : 'reset';
+      const method = query.allNodes ? 'resetAll' : 'reset';
       return { queue, dropped: await edge.ephemeral[method](queue, requestIdOf(edge, write)) };
     },
   }),
@@ -305,9 +297,8 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
         'The queues. Declared queues are listed even when empty.',
       ),
     },
-    async handle(call) {
-      const { edge, query } = call;
-      const { queues, bytes } = (await isForAll(call))
+    async handle({ edge, query }) {
+      const { queues, bytes } = query.allNodes
         ? await edge.ephemeral.listAll()
         : await readOwn(edge, () => edge.ephemeral.list());
       const listed = query.ownOptions
@@ -340,9 +331,8 @@ export const EPHEMERAL_API = feature({ section: 'Ephemeral queues', scope: 'tena
       }),
     },
     errors: ['ephemeral_queue_not_found'],
-    async handle(call) {
-      const [{ edge }, { queue }, { group }] = [call, call.params, call.query];
-      const view = (await isForAll(call))
+    async handle({ edge, params: { queue }, query: { group, allNodes } }) {
+      const view = allNodes
         ? await edge.ephemeral.depthAll(queue, group)
         : await readOwn(edge, () => edge.ephemeral.depth(queue, group));
       if (view !== undefined) return view;

@@ -14,7 +14,7 @@ import {
   takes,
   takesBytes,
 } from '../contract/index.ts';
-import { readState, requireCapability, submitCommand } from '../control.ts';
+import { readState, submitCommand } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 import { TOKEN_PARAMETER } from '../watch/stream.ts';
 import { sendEvent, showHistory, writeHistories } from './history.ts';
@@ -173,8 +173,6 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       ),
     },
     async handle({ edge, write, query: { olderThanSeconds, ...filter } }) {
-      if ((filter.partition ?? filter.partitionPrefix) !== undefined)
-        await requireCapability(edge, 'partitionRemovals', 'removing jobs by partition');
       const command = {
         kind: 'removeJobs',
         ...filter,
@@ -451,7 +449,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
         'One result per job. It has the `entries` from `from` on, unless those are the ones that were sent.',
       ),
     },
-    errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'timer_horizon_exceeded', 'cluster_version'],
+    errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'timer_horizon_exceeded'],
     bodyBudget: 'ackBudget',
     handle: writeHistories,
   }),
@@ -489,7 +487,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     summary: 'Appends an event to the history of an open job.',
     body: takesBytes(schemas.JobEventBody, { one: { name: 'approval', data: { by: 'ada' } } }),
     responses: { 200: returns(schemas.ChangedJob, { state: 'waiting' }, 'The event is stored.') },
-    errors: [...JOB_STORE_ERRORS, 'job_not_found', 'job_ended', 'history_full', 'cluster_version'],
+    errors: [...JOB_STORE_ERRORS, 'job_not_found', 'job_ended', 'history_full'],
     bodyBudget: 'pushBudget',
     handle: sendEvent,
   }),

@@ -6,7 +6,7 @@ import type { CommandOf, KeyOverride } from '@queen-ts/protocol';
 import { WRITE_ERRORS } from '../../http/operation.ts';
 import { feature, mayTake, parameter, returns, route, takes } from '../contract/index.ts';
 import type { Call, Shown } from '../contract/index.ts';
-import { readState, refuseLongNames, requireCapability, submitCommand } from '../control.ts';
+import { readState, refuseLongNames, submitCommand } from '../control.ts';
 import { MILLISECONDS } from '../examples.ts';
 import { askedPause } from '../flow-control/flow-control.ts';
 import { PauseBody } from '../flow-control/schemas.ts';
@@ -150,8 +150,7 @@ export const POOLS_API = feature({ section: 'Pools', scope: 'tenant', schemas },
       const { edge, params, query } = call;
       const [pool, { after, limit }] = [poolName(params.pool), query];
       const paused = query.paused ? { after } : undefined;
-      if (paused) await requireCapability(edge, 'pausedKeys', 'listing paused keys');
-      else if (after !== undefined)
+      if (!paused && after !== undefined)
         throw new QueryError(
           'query parameter after needs paused=true: the busiest keys have no pages',
         );

@@ -25,7 +25,7 @@ import { WaitingPop } from './waiting-pop.ts';
 const QUEUE_SEGMENT = 4;
 const PARTITION_SEGMENT = 6;
 
-/** A header, because a strict node of the last release would refuse another parameter. */
+/** A header, as the SDKs send it. A node that does not know a version ignores it. */
 const FRAMES_2 = /application\/x-queen-pop\s*;\s*version=2\b/i;
 
 /** Shared by all requests: it is filled and reported within one turn of the event loop. */

@@ -19,9 +19,6 @@ import { pauseReason } from '../flow-control/pause-text.ts';
 const POP_BYTES_MAX = 16 * 1024 * 1024;
 const MESSAGE_BYTES = 256;
 
-/** From this cluster version on, every member can verify the receipt of a run. */
-const RUNS_VERSION = 8;
-
 /** The body of a 200, and whether it is `QPF1`. */
 interface Rendered {
   readonly body: Uint8Array | undefined;
@@ -130,7 +127,7 @@ export class WaitingPop implements AnyLongWork {
     const queue = this.#path.kind === 'labels' ? '' : this.#path.queue;
     // The broker knows the payloads by this very object.
     const payloads = broker.payloadsOf(received);
-    // A repeated pop lacks `filtered` if its messages are gone, or if its leader runs release 0.6.0.
+    // A repeated pop lacks `filtered` if its messages are gone.
     const outcome: PopOutcome = this.#hasFilter ? { filtered: 'current', ...received } : received;
     const { calendar } = broker;
     const autopilot = this.#autopilot;
@@ -146,8 +143,7 @@ export class WaitingPop implements AnyLongWork {
       const framed = this.#acceptsFrames
         ? renderFramedPop(outcome, {
             ...source,
-            signer:
-              this.#acceptsRuns && broker.clusterVersion >= RUNS_VERSION ? receipts : undefined,
+            signer: this.#acceptsRuns ? receipts : undefined,
             sideKeys: autopilot ? { ...sideKeys, autopilot } : sideKeys,
           })
         : undefined;

@@ -38,7 +38,6 @@ const sharedFindings = new Findings();
 
 export function pushHandler(edge: HotEdge): Handler {
   const context: PushContext = {
-    cluster: edge.broker,
     hashKey: edge.broker.hashKey,
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,

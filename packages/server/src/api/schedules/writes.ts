@@ -14,7 +14,7 @@ import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import type { Call, Shown } from '../contract/index.ts';
-import { refusal, readState, requireCapability, submitCommand } from '../control.ts';
+import { refusal, readState, submitCommand } from '../control.ts';
 import { requestOptions } from '../request-options.ts';
 import { cronProblem } from './cron/cron.ts';
 import { cronWarning } from './cron/dialects.ts';
@@ -33,7 +33,6 @@ export async function putSchedule({
   // A sealed payload is bound to its partition, so the leader cannot choose it.
   const stored = await readState(edge, (view) => readSchedule(view, name), 'leader');
   const definition = readDefinition(edge, exchange, body, stored?.definition.partition ?? name);
-  if (definition.priority) await requireCapability(edge, 'envelopes', "a schedule's priority");
   const outcome = await edge.encryption.submit(
     { kind: 'schedule', op: 'put', name, definition, sealing: SEALING.NONE },
     requestOptions(edge, { ...write, timeoutMs: edge.config.statementTimeoutMs }),

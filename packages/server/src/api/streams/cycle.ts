@@ -23,7 +23,6 @@ export async function commitCycle({
 > {
   const { config, counters } = edge;
   const context = {
-    cluster: edge.broker,
     hashKey: edge.broker.hashKey,
     mintIds: (count: number) => edge.ids.mint(count),
     producerSub: null,

@@ -6,9 +6,9 @@ import * as zlib from 'node:zlib';
 import type { HotEdge } from '../../edge.ts';
 
 /** The settings of the parser of timer operations. */
-export function timerSettings({ broker, config }: HotEdge): TimerSettings {
+export function timerSettings({ config }: HotEdge): TimerSettings {
   const { headerLimits, timerLimits } = config;
-  return { cluster: broker, headerLimits, timerLimits, unzstd };
+  return { headerLimits, timerLimits, unzstd };
 }
 
 /** Throws `timers_bad_request` unless a queue can have timers. */
