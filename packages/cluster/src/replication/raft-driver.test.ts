@@ -14,6 +14,7 @@ const NO_WORK = {
   committed: [],
   readStates: [],
   snapshotsToSend: [],
+  restoredPeers: [],
   mustSync: false,
 };
 
