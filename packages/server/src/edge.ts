@@ -70,15 +70,7 @@ export type EdgeConfig = Pick<
 /** The part of the broker that every thread has: commands, but no reads of the state. */
 export type HotBroker = Pick<
   Broker,
-  | 'submit'
-  | 'pop'
-  | 'release'
-  | 'payloadsOf'
-  | 'encrypts'
-  | 'hashKey'
-  | 'receiptKeys'
-  | 'calendar'
-  | 'clusterVersion'
+  'submit' | 'pop' | 'release' | 'payloadsOf' | 'encrypts' | 'hashKey' | 'receiptKeys' | 'calendar'
 >;
 
 /** What the edge of any thread is built from. */

@@ -185,8 +185,6 @@ export interface Broker {
   encrypts(queue: string, tenant?: string): boolean;
   /** The topic of a name by this node's state, if there is one. The caller checks grants. */
   topic(name: string, tenant?: string): TopicView | undefined;
-  /** The cluster version in this node's state. */
-  readonly clusterVersion: number;
   /** The receipt keys in this node's state, newest first. */
   readonly receiptKeys: readonly ReceiptKey[];
   /** Converts between log time and the dates that clients see, by this node's state. */

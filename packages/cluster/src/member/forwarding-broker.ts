@@ -168,10 +168,6 @@ export class MemberBroker implements Broker {
     return this.#parts.local.calendar;
   }
 
-  get clusterVersion(): number {
-    return this.#parts.local.clusterVersion;
-  }
-
   get receiptKeys(): readonly ReceiptKey[] {
     return this.#parts.local.receiptKeys;
   }

@@ -262,10 +262,6 @@ export class LocalBroker implements NodeBroker {
     return this.#parts.replica.settings.calendar;
   }
 
-  get clusterVersion(): number {
-    return this.#parts.replica.settings.clusterVersion;
-  }
-
   get receiptKeys(): readonly ReceiptKey[] {
     return this.#parts.replica.settings.receiptKeys;
   }

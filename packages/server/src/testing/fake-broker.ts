@@ -12,7 +12,7 @@ import type {
 } from '@queen-ts/cluster';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { completed } from '@queen-ts/engine';
-import { CLUSTER_VERSION_MAX, BrokerError, Calendar, PUSH_STATUS } from '@queen-ts/protocol';
+import { BrokerError, Calendar, PUSH_STATUS } from '@queen-ts/protocol';
 import type {
   Id128,
   Outcome,
@@ -26,7 +26,6 @@ import type {
 export class FakeBroker implements Broker {
   hashKey = new Uint32Array([1, 2, 3, 4]);
   calendar = Calendar.UNCORRECTED;
-  clusterVersion = CLUSTER_VERSION_MAX;
   receiptKeys: readonly ReceiptKey[] = [];
   readonly commands: WriteCommand[] = [];
   readonly pops: PopCommand[] = [];

@@ -4,7 +4,6 @@ import { SeededRng } from '@queen-ts/base';
 import { EPHEMERAL_LIMITS_DEFAULT, EphemeralQueues } from '@queen-ts/cluster';
 import type { NodeId } from '@queen-ts/cluster';
 import type { Engine } from '@queen-ts/engine';
-import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { Hono } from 'hono';
 import { createApp } from '../app.ts';
 import { createEdge } from '../edge.ts';
@@ -88,7 +87,6 @@ export function testEdge(
       rng: new SeededRng(8),
       limits: { ...EPHEMERAL_LIMITS_DEFAULT, rate: { perSecond: 5000, burst: 10_000 } },
       settings: () => ({
-        clusterVersion: CLUSTER_VERSION_MAX,
         ephemeral: settings.ephemeral,
         maintenance: settings.maintenance,
         ephemeralAllowance: (tenant) => options.settings?.ephemeralAllowance?.(tenant) ?? Infinity,

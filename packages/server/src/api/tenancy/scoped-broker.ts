@@ -100,10 +100,6 @@ export class ScopedHotBroker implements HotBroker {
     return this.#broker.calendar;
   }
 
-  get clusterVersion(): number {
-    return this.#broker.clusterVersion;
-  }
-
   get receiptKeys(): readonly ReceiptKey[] {
     return this.#broker.receiptKeys;
   }

@@ -210,12 +210,8 @@ export class EdgeThreads {
   #refreshFacts(): void {
     if (this.#serving === undefined) return;
     const { edge, facts } = this.#serving;
-    const { receiptKeys, calendar, clusterVersion } = edge.broker;
-    if (
-      clusterVersion !== facts.clusterVersion ||
-      receiptKeys !== facts.receiptKeys ||
-      calendar.steps !== facts.clockSteps
-    )
+    const { receiptKeys, calendar } = edge.broker;
+    if (receiptKeys !== facts.receiptKeys || calendar.steps !== facts.clockSteps)
       this.#publish(edge);
   }
 
@@ -234,11 +230,10 @@ export class EdgeThreads {
 
 /** What the workers of this edge must know now. */
 export function factsOf(edge: Edge): ClusterFacts {
-  const { hashKey, receiptKeys, calendar, clusterVersion } = edge.broker;
+  const { hashKey, receiptKeys, calendar } = edge.broker;
   return {
     hashKey,
     receiptKeys,
-    clusterVersion,
     clockSteps: calendar.steps,
     isFollower: isFollower(edge),
   };

@@ -35,7 +35,6 @@ export interface WorkerSettings {
 /** The replicated state that a worker's routes look at. */
 export interface ClusterFacts {
   readonly hashKey: Uint32Array;
-  readonly clusterVersion: number;
   readonly receiptKeys: readonly ReceiptKey[];
   readonly clockSteps: readonly ClockStep[];
   /** Whether another member leads. It may be stale, which costs only time. */

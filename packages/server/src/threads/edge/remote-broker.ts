@@ -71,10 +71,6 @@ export class RemoteBroker implements HotBroker {
     return this.#calendar;
   }
 
-  get clusterVersion(): number {
-    return this.facts.clusterVersion;
-  }
-
   get receiptKeys(): readonly ReceiptKey[] {
     return this.facts.receiptKeys;
   }
