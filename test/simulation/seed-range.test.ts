@@ -14,6 +14,7 @@ import {
   GROUP_MOVES_SEED,
   JOB_SEEDS,
   MUTANT_SEEDS,
+  POOL_MEMORY_SEED,
   RANGES,
   RESTORE_SEEDS,
   seedRange,
@@ -77,7 +78,13 @@ it(
   async () => {
     const seeds = [...SHORT_SEEDS, ...range(RANGES.current)];
     if (isLongSuite())
-      seeds.push(GROUP_MOVES_SEED, DAMAGED_LEADER_SEED, ...JOB_SEEDS, ...MUTANT_SEEDS);
+      seeds.push(
+        GROUP_MOVES_SEED,
+        POOL_MEMORY_SEED,
+        DAMAGED_LEADER_SEED,
+        ...JOB_SEEDS,
+        ...MUTANT_SEEDS,
+      );
     const unused = watchUnused();
     const total = await runSeeds(seeds);
     if (isLongSuite()) {

@@ -11,6 +11,9 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 263, 337, 351];
 /** A long run that favours seeks, repairs and positions, which other seeds seldom have. */
 export const GROUP_MOVES_SEED = 407;
 
+/** A run that reads the memory of pools, which other seeds seldom do. */
+export const POOL_MEMORY_SEED = 195;
+
 /** Runs that remove jobs, retry one and share a child, which other seeds seldom do. */
 export const JOB_SEEDS = [1, 29, 132];
 
