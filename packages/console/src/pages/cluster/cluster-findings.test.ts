@@ -1,4 +1,3 @@
-import type { ClusterMembers } from '@queen-ts/client';
 import { expect, test } from 'vitest';
 import { clusterFindings } from './cluster-findings.ts';
 
@@ -17,14 +16,14 @@ test.each([
 ])('a member with %j gives %j', (facts, titles) => {
   const members = [{ nodeId: 1, reachable: true, disk: null, ...facts }];
   const quorum = { canCommit: true, brokenLinks: [] };
-  const findings = clusterFindings({ leaderId: 1, members, quorum } as ClusterMembers);
+  const findings = clusterFindings({ leaderId: 1, members, quorum } as never);
   expect(findings.map(({ title }) => title)).toEqual(titles);
 });
 
 test('a leader that cannot commit and a broken link are named with their nodes', () => {
   const members = [1, 2, 3].map((nodeId) => ({ nodeId, reachable: true, disk: null }));
   const quorum = { canCommit: false, brokenLinks: [[2, 3]] };
-  expect(clusterFindings({ leaderId: 1, members, quorum } as ClusterMembers)).toMatchObject([
+  expect(clusterFindings({ leaderId: 1, members, quorum } as never)).toMatchObject([
     { title: 'The leader cannot commit', subject: 'node 1' },
     { title: 'Link is broken', subject: 'nodes 2, 3' },
   ]);
