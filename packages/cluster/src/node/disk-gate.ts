@@ -27,6 +27,11 @@ export class DiskGate {
     this.#marks = marks;
   }
 
+  /** The usage below which the gate is open, whatever came before. */
+  get lowMark(): number {
+    return this.#marks.low;
+  }
+
   /** Whether growth is refused. */
   get isClosed(): boolean {
     return this.#isClosed;

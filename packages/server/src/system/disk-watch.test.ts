@@ -140,3 +140,15 @@ describe('the reserve', () => {
     expect(readings).toBe(0);
   });
 });
+
+test('the reserve does not close an open gate, and is completed once messages have closed it', async () => {
+  room = { usedBytes: 120 * MIB, freeBytes: 40 * MIB };
+  await watch.start(tell);
+  expect(await reserveSize()).toBe(8 * MIB);
+  room = { usedBytes: 132 * MIB, freeBytes: 28 * MIB };
+  await nextLook();
+  expect(await reserveSize()).toBe(8 * MIB);
+  room = { usedBytes: 136 * MIB, freeBytes: 24 * MIB };
+  await nextLook();
+  expect(await reserveSize()).toBe(RESERVE_BYTES);
+});

@@ -130,8 +130,15 @@ export class DiskWatch {
     const { usedBytes, freeBytes } = this.#room;
     if (usedPart(this.#room) < RESERVE_FROM.USED && freeBytes >= RESERVE_FROM.FREE_BYTES) return;
     // Half of the room stays free for the acks and deletions that make more.
-    const roomBytes = freeBytes + (await this.#reserve.size());
+    const sizeBytes = await this.#reserve.size();
+    const roomBytes = freeBytes + sizeBytes;
     const spareBytes = Math.min(Math.floor(roomBytes / 2), roomBytes - WORKING_BYTES);
-    await this.#reserve.growTo(Math.min(reserveBytesOn(usedBytes + freeBytes), spareBytes));
+    // The reserve must not itself cause pushes to be refused.
+    const { isClosed, lowMark } = this.#parts.gate;
+    const totalBytes = usedBytes + freeBytes;
+    const openBytes = isClosed
+      ? Infinity
+      : sizeBytes + Math.floor(lowMark * totalBytes) - usedBytes;
+    await this.#reserve.growTo(Math.min(reserveBytesOn(totalBytes), spareBytes, openBytes));
   }
 }
