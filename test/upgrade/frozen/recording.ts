@@ -41,6 +41,8 @@ export async function expectResponses(client: HttpClient, reads: readonly Read[]
 function asOfToday(recorded, hasJobs) {
   return JSON.parse(JSON.stringify(recorded), (key, value) => {
     if (key === 'kvBytes' && hasJobs) return undefined;
+    // Like a stable group, one that has never consumed turns to `Lagging` by time alone if messages wait for it.
+    if (value?.state === 'Dead' && value.partitionsWithLag > 0) delete value.state;
     const isPipeline = value?.step > 0 && value.attempts !== undefined;
     return isPipeline ? { ...value, attempts: Math.max(value.attempts - value.step, 1) } : value;
   });
