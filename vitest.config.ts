@@ -62,6 +62,7 @@ export default defineConfig({
       ...(suite === 'any' ? [] : ['test/support/resolve-quickly.ts']),
       'test/support/fix-seeds.ts',
       'test/support/fail-on-internal-errors.ts',
+      'test/support/compare-replicas.ts',
       'test/support/measure-cpu.ts',
     ],
     // Far beyond what any test takes: a machine that is busy with other work is no failure.

@@ -169,6 +169,11 @@ const STATUS_NAMES = {
   [PUSH_STATUS.ERROR]: 'error',
 } as const;
 
+/** Set by the tests' setup, which calls `compareRows` when the test has ended. */
+interface ComparisonHook {
+  readonly compareLater?: (driver: EngineDriver) => void;
+}
+
 /** Drives one engine as the leader, with a replica beside it. */
 export class EngineDriver {
   readonly payloads = new MemoryPayloads();
@@ -178,7 +183,7 @@ export class EngineDriver {
   readonly hashKey = Uint32Array.of(11, 22, 33, 44);
   /** Every entry so far. */
   readonly entries: ({ readonly index: number } & EntryParts)[] = [];
-  /** Compare all rows after every entry; digests are always compared. */
+  /** Whether all rows are compared in the end. Digests are compared after every entry. */
   checksRows = true;
   /** Passed to every later cycle. */
   isDiskFull = false;
@@ -187,6 +192,7 @@ export class EngineDriver {
   mintSkewUs = 0;
   #index = 0;
   #isOpen = false;
+  #isCompared = true;
   #minted = 0;
 
   constructor(
@@ -426,12 +432,20 @@ export class EngineDriver {
       this.engine.digest() === this.replica.digest(),
       () => `digests differ at entry ${entry.index}`,
     );
-    if (!this.checksRows) return;
+    if (!this.checksRows || !this.#isCompared) return;
+    this.#isCompared = false;
+    (globalThis as ComparisonHook).compareLater?.(this);
+  }
+
+  /** Asserts that the two engines have the same rows. */
+  compareRows(): void {
+    if (this.#isCompared || this.#isOpen || !this.checksRows) return;
+    this.#isCompared = true;
     const leader = dump(this.engine).join('\n');
     const replica = dump(this.replica).join('\n');
     assert(
       leader === replica,
-      () => `entry ${entry.index}: leader\n${leader}\nreplica\n${replica}`,
+      () => `entry ${this.#index}: leader\n${leader}\nreplica\n${replica}`,
     );
   }
 

@@ -55,7 +55,10 @@ test('a pool is a holder, with its pauses', () => {
 
 function start() {
   const view = () => engine.view(0);
-  const engine = new EngineDriver().replica;
+  const driver = new EngineDriver();
+  // From here on only the replica changes.
+  driver.compareRows();
+  const engine = driver.replica;
   const kv = engine.state.feature(KvState);
   let version = 0;
   return {

@@ -91,7 +91,10 @@ it('reports many deleted queues only to the readers that select them', () => {
 });
 
 it('still reports the oldest deletion when their table is full', () => {
-  const { state } = new EngineDriver().engine;
+  const driver = new EngineDriver();
+  // From here on only the leader changes.
+  driver.compareRows();
+  const { state } = driver.engine;
   for (let through = 1; through <= 16_000; through += 1)
     state.feature(DeletedQueues).apply({ tenant: 't', name: `${through}`.padEnd(500), through });
   expect(state.feature(DeletedQueues).table.usedBytes).toBeLessThanOrEqual(2 ** 23);

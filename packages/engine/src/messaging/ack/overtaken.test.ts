@@ -64,6 +64,8 @@ test.each([
   const { driver, popped, ack } = start(4);
   ack(3);
   ack(1);
+  // From here on only the successor changes.
+  driver.compareRows();
   const engine = successorOf(driver);
   const items = [0, 1].map((i) => item(popped, i, 'failed'));
   engine.openCycle({
