@@ -4,11 +4,8 @@
 FOR_RELEASE=(
   # They need the programs of older releases.
   test/upgrade/conversion.long.test.ts
-  # The directories and backups of every release. Shorter files open those of the last one, and replay the histories of all.
-  test/upgrade/frozen.long.test.ts
-  test/upgrade/chain.long.test.ts
+  # Goes on with the open work in every release's recording. `frozen.long` opens and compares them all.
   test/upgrade/recorded-state.long.test.ts
-  test/upgrade/old-clusters.long.test.ts
   # Other ways to install the package than its tarball.
   test/e2e/package/fresh-clone.long.test.ts
   test/e2e/package/machines.long.test.ts
@@ -23,8 +20,6 @@ FOR_RELEASE=(
   test/e2e/cluster/backup/continuous.long.test.ts
   test/e2e/cluster/backup/delete-during-backup.long.test.ts
   test/e2e/cluster/backup/salvage.long.test.ts
-  # Random faults on real processes, which the simulator covers in virtual time.
-  test/e2e/cluster/chaos.long.test.ts
   # Large amounts of data in segments.
   test/conformance/segments.long.test.ts
   test/integration/disk-space.long.test.ts
@@ -48,9 +43,8 @@ FOR_RELEASE=(
   test/e2e/cluster/shared-memory.long.test.ts
   # An exception in every route and background job. Shorter files test the guard against them.
   test/checklist/exceptions.long.test.ts
-  # Checks of the simulator itself, with planted bugs, repeated runs and extreme numbers. Its runs of the product stay.
+  # Checks of the simulator itself, with planted bugs. Its runs of the product stay.
   test/simulation/mutants.long.test.ts
-  test/simulation/simulation.long.test.ts
   # On three real nodes, what the simulator or a file with one node checks.
   test/e2e/cluster/joined-calls.long.test.ts
   test/e2e/cluster/noisy-neighbour.long.test.ts
@@ -59,10 +53,6 @@ FOR_RELEASE=(
   test/e2e/cluster/disk-gate.long.test.ts
   # Random faults of the network. `sdk-failover` and the SDK's short tests have fixed ones.
   test/e2e/cluster/sdk-faults.long.test.ts
-  # Kills at random moments. The simulator, `power-cut` and `failover` also crash nodes under load.
-  test/integration/durability.long.test.ts
-  test/integration/checkpoint-kill.long.test.ts
-  test/integration/pop-mode-crash.long.test.ts
   # The project's own tools.
   test/integration/tools-tls.long.test.ts
   bench/tools.long.test.ts

@@ -17,6 +17,7 @@ const SOURCES = {
   'packages/a/src/random.test.ts': `${call('caseCount')} ${SLOW}`,
   'packages/a/src/tagged.test.ts': SLOW,
   'test/e2e/cluster/checkers.test.ts': '',
+  'test/e2e/cluster/failover.test.ts': call('MemberCluster.found'),
   'test/e2e/cluster/members.long.test.ts': '',
   'test/integration/crash.long.test.ts': SLOW,
   'test/new-folder/failover.test.ts': call('MemberCluster.found'),
@@ -43,20 +44,21 @@ function projectsIn(suite: string | undefined) {
   );
 }
 
-it('puts every test that is neither long nor slow into the short suite', () => {
+it('puts the tests of packages that are neither long nor slow, and one cluster, into the short suite', () => {
   expect(projectsIn('short')).toEqual({
-    'examples/worker/worker.test.ts': 'shared',
     'packages/a/src/mocking.test.ts': 'isolated',
     'packages/a/src/random.test.ts': 'shared only fast',
     'packages/a/src/tagged.test.ts': 'shared only fast',
-    'test/e2e/cluster/checkers.test.ts': 'shared',
-    'test/new-folder/failover.test.ts': 'cluster',
-    'test/new-folder/plain.test.ts': 'shared',
+    'test/e2e/cluster/failover.test.ts': 'cluster',
   });
 });
 
-it('puts long files, scaled files and slow tests into the long suite', () => {
+it('puts all other files, scaled files and slow tests into the long suite', () => {
   expect(projectsIn('long')).toEqual({
+    'examples/worker/worker.test.ts': 'shared',
+    'test/e2e/cluster/checkers.test.ts': 'shared',
+    'test/new-folder/failover.test.ts': 'cluster',
+    'test/new-folder/plain.test.ts': 'shared',
     'packages/a/src/random.test.ts': 'shared',
     'packages/a/src/tagged.test.ts': 'shared only slow',
     'test/e2e/cluster/members.long.test.ts': 'cluster',

@@ -17,6 +17,13 @@ const GENERATED = ['**/node_modules', '**/dist'];
  */
 export const PROJECTS = ['shared', 'virtual-time', 'isolated', 'cluster'] as const;
 
+/** What `npm test` runs: the packages' own tests, the wire contract on a follower, and one real cluster. */
+const SHORT_SUITE = [
+  /^packages\//,
+  /^test\/conformance\/conformance\.test\.ts$/,
+  /^test\/e2e\/cluster\/failover\.test\.ts$/,
+];
+
 /** Tests under these paths never depend on a real clock. */
 const ON_VIRTUAL_TIME = [
   /^packages\/(base|raft|protocol|engine|ephemeral)\//,
@@ -67,7 +74,8 @@ function selectionOf(
   source: string,
 ): Pick<TestFile, 'namePattern'> | undefined {
   if (suite === 'any') return {};
-  if (isLongFile(path)) return suite === 'long' ? {} : undefined;
+  if (isLongFile(path) || !SHORT_SUITE.some((it) => it.test(path)))
+    return suite === 'long' ? {} : undefined;
   const hasSlowTests = SLOW.test(source);
   if (suite === 'short') return hasSlowTests ? { namePattern: NOT_SLOW } : {};
   if (/\b(caseCount|isLongSuite)\(/.test(source)) return {};

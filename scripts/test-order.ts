@@ -8,6 +8,8 @@ import type { TestFile } from './test-files.ts';
 
 /** Files that start before the others of their group, in this order. */
 export const FIRST_FILES: readonly string[] = [
+  'test/conformance/conformance.test.ts',
+  'packages/engine/src/neighbours.test.ts',
   'test/fuzz/limits-alone.long.test.ts',
   'test/fuzz/limits.long.test.ts',
   'test/e2e/package/fresh-clone.long.test.ts',

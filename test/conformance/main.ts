@@ -19,6 +19,7 @@ const vitest = spawn(
     stdio: 'inherit',
     env: {
       ...process.env,
+      QUEEN_TEST_SUITE: 'long',
       QUEEN_CONFORMANCE_WORKERS: values.workers,
       ...(values.url === undefined ? {} : { QUEEN_CONFORMANCE_URL: values.url }),
     },

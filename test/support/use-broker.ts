@@ -5,8 +5,10 @@ import { afterAll, beforeAll, onTestFailed, beforeEach } from 'vitest';
 import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
 import type { MemberProcess } from '../e2e/cluster/harness/member-process.ts';
 import { JOIN, MembershipRoutes } from '../e2e/cluster/harness/membership.ts';
+import { metric } from '../upgrade/metric.ts';
 import { BrokerProcess } from './broker-process.ts';
 import type { BrokerOptions } from './broker-process.ts';
+import { eventually } from './eventually.ts';
 import type { HttpClient } from './http-client.ts';
 
 const LOG_TAIL_CHARACTERS = 4000;
@@ -28,18 +30,25 @@ export function useBroker(options: BrokerOptions = {}): SharedBroker {
 }
 
 /**
- * As {@link useBroker}, for a member with worker threads that forwards to a leader. It does not vote, so a
- * saturated machine causes no election.
+ * As {@link useBroker}, for a member with worker threads that forwards to a leader. A saturated machine causes no
+ * election. Only a voter owns ephemeral partitions.
  */
-export function useFollower(): SharedBroker<MemberProcess> {
+export function useFollower({ env = {}, isVoter = false } = {}): SharedBroker<MemberProcess> {
   let cluster: MemberCluster | undefined;
   afterAll(() => cluster?.dispose());
   return share(async () => {
-    cluster = await MemberCluster.found({ size: 1, hasSpare: true });
+    const environment = { ...env, ...(isVoter && { QUEEN_RAFT_ELECTION_MS: '30000' }) };
+    cluster = await MemberCluster.found({ size: 1, hasSpare: true, environment });
     const { process: follower, place } = cluster.spare!;
     await follower.start({ ...JOIN, QUEEN_HTTP_WORKERS: '2' });
-    await new MembershipRoutes(cluster.member(1).client, JOIN_DEADLINE_MS).addLearner(place);
+    const routes = new MembershipRoutes(cluster.member(1).client, JOIN_DEADLINE_MS);
+    await routes.addLearner(place);
     await follower.healthy();
+    if (!isVoter) return follower;
+    await routes.promote(place.id);
+    const isOwner = async (): Promise<boolean> =>
+      (await metric(follower, 'queen_ephemeral_owners')) === 2;
+    await eventually('two owners', isOwner, JOIN_DEADLINE_MS);
     return follower;
   });
 }

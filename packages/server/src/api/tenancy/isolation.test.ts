@@ -89,15 +89,9 @@ test('every tenant-scoped route has a case', () => {
 });
 
 const CHOSEN = isLongSuite() ? PAIRS : PAIRS.slice(0, 1);
+const CHOSEN_REQUESTS = REQUESTS.filter((_, i) => isLongSuite() || i % 8 === 0);
 
-/** The first two pairs have the two boundaries, tenants and grants. The others are variants of them. */
-function requestsOf(title: string): typeof REQUESTS {
-  const isMain = PAIRS.slice(0, 2).some(([it]) => it === title);
-  const hasAll = isLongSuite() && (isMain || process.env['QUEEN_TEST_VARIANTS'] !== 'main');
-  return REQUESTS.filter((_, i) => hasAll || i % 8 === 0);
-}
-
-describe.each(CHOSEN)('the outsider is %s', (title, owner, outsider, start) => {
+describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
   let node: Node;
   beforeAll(async () => {
     node = await start();
@@ -140,7 +134,7 @@ describe.each(CHOSEN)('the outsider is %s', (title, owner, outsider, start) => {
   const storedRows = async () =>
     (await node.rows()).filter((row) => !/^(next|requests) /.test(row));
 
-  test.each(requestsOf(title))('$name', async ({ callOf }) => {
+  test.each(CHOSEN_REQUESTS)('$name', async ({ callOf }) => {
     await deleteEverything();
     const call = callOf(await createOwnedData(ask));
     const rows = await storedRows();

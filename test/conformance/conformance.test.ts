@@ -1,8 +1,9 @@
 // The conformance suite as tests: one per rule, all run at once beforehand. Against the broker that
-// QUEEN_CONFORMANCE_URL names, else against a fresh node.
+// QUEEN_CONFORMANCE_URL names, else against a follower with worker threads, and in the long suite against a single node.
 
+import { isLongSuite } from '@queen-ts/base/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BrokerProcess } from '../support/broker-process.ts';
+import { useBroker, useFollower } from '../support/use-broker.ts';
 import { ResponseChecker } from './response-checker.ts';
 import { coverageTable } from './coverage-table.ts';
 import { runSuite } from './run-suite.ts';
@@ -37,26 +38,24 @@ const UNCALLED = [
   'transferLeadership',
 ];
 
-/** Of a fresh node. */
-const ENVIRONMENT = {
-  QUEEN_ENCRYPTION_KEY: '5a'.repeat(32),
-  QUEEN_HTTP_WORKERS: process.env['QUEEN_CONFORMANCE_WORKERS'] ?? '0',
-};
+const KEY = { QUEEN_ENCRYPTION_KEY: '5a'.repeat(32) };
 
+function useTarget(): { readonly client: { readonly url: string } } {
+  const { QUEEN_CONFORMANCE_URL: url, QUEEN_CONFORMANCE_WORKERS: workers = '0' } = process.env;
+  if (url !== undefined) return { client: { url } };
+  if (!isLongSuite()) return useFollower({ env: KEY, isVoter: true });
+  return useBroker({ env: { ...KEY, QUEEN_HTTP_WORKERS: workers } });
+}
+
+const target = useTarget();
 const checker = new ResponseChecker();
-const state: { findings: SectionFindings[]; broker: BrokerProcess | undefined } = {
-  findings: [],
-  broker: undefined,
-};
+const state: { findings: SectionFindings[] } = { findings: [] };
 
 beforeAll(async () => {
-  const given = process.env['QUEEN_CONFORMANCE_URL'];
-  if (given === undefined) state.broker = await BrokerProcess.launch({ env: ENVIRONMENT });
-  state.findings = await runSuite(given ?? state.broker?.url ?? '', SECTIONS, checker);
+  state.findings = await runSuite(target.client.url, SECTIONS, checker);
 }, SUITE_DEADLINE_MS);
 
-afterAll(async () => {
-  await state.broker?.dispose();
+afterAll(() => {
   process.stdout.write(`\n${coverageTable(state.findings)}\n\n`);
 });
 
