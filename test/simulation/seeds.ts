@@ -21,7 +21,7 @@ export const JOB_SEEDS = [1, 29, 132];
 export const DAMAGED_LEADER_SEED = 1_502_207_928;
 
 /** Runs that find a planted bug which the short seeds and the start of the range miss. */
-export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 98, 118, 170, 942, 20_310];
+export const MUTANT_SEEDS = [2, 14, 30, 40, 67, 69, 74, 98, 118, 170, 942, 20_310];
 
 /** Whether the workers of a run ack later messages before earlier ones. */
 export function acksInParallel(seed: number): boolean {
@@ -44,7 +44,7 @@ export const UPGRADE_SEEDS = [1, 2, 6, 9];
 export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
 
 /** Runs of the profile `flows`. In seed 25, a job in pop mode is suspended after the year 2112. */
-export const FLOW_SEEDS = [1, 3, 25];
+export const FLOW_SEEDS = [1, 3, 13, 25];
 
 /** Runs of the profile `restores`. Release 0.7.0 loses committed entries in the first two. */
 export const RESTORE_SEEDS = [1, 2, 4, 14];
@@ -69,7 +69,7 @@ export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number
 /** The seeds of a profile that CI runs: the short ones, and the first tenth of the range. */
 export function ciSeeds(profile: keyof typeof RANGES): number[] {
   const short = {
-    current: [...SHORT_SEEDS, ...MUTANT_SEEDS],
+    current: [...SHORT_SEEDS, ...MUTANT_SEEDS, ...JOB_SEEDS],
     conversion: [CONVERSION_SEED],
     sites: SITE_SEEDS,
     neighbours: NEIGHBOUR_SEEDS,
