@@ -5,6 +5,7 @@
 import { assert } from '@queen-ts/base';
 import type { SnapshotMeta } from './messages.ts';
 import type { Entry, LogReader } from './ports.ts';
+import { isOlder } from './position.ts';
 import type { Position } from './position.ts';
 
 /** The fixed size that each entry adds to its own bytes in every limit. */
@@ -127,7 +128,7 @@ export class RaftLog {
    * (3.6.1).
    */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
-    return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
+    return !isOlder({ index: lastIndex, term: lastTerm }, this.last);
   }
 
   /**
