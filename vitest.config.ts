@@ -11,14 +11,17 @@ import { TotalsReporter } from './scripts/totals-reporter.ts';
 const suite = parseSuite(process.env['QUEEN_TEST_SUITE']);
 const files = testFiles(import.meta.dirname, suite);
 
-/** More than the cores, because tests with real processes spend much of their time waiting. */
-const PARALLEL = { maxWorkers: availableParallelism() + 2, sequence: { groupOrder: 1 } };
+/** Each worker loads and compiles the whole broker, so tests that only compute get no more workers than cores. */
+const COMPUTING = { maxWorkers: availableParallelism(), sequence: { groupOrder: 1 } };
+
+/** Tests with real processes spend much of their time waiting. */
+const WAITING = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 2 } };
 
 /**
  * A saturated machine causes elections, so these files run after all others, and at most two at a
  * time: one cluster alone leaves the cores idle for much of its time.
  */
-const LAST = { maxWorkers: Math.min(2, availableParallelism()), sequence: { groupOrder: 2 } };
+const LAST = { maxWorkers: Math.min(2, availableParallelism()), sequence: { groupOrder: 3 } };
 
 /** CI runs these files at a low priority, so they can wait for a core until the other tests have ended. */
 const LOW_PRIORITY = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
@@ -37,7 +40,7 @@ const SHARED_WORKERS = {
     // drop the code that the next file needs.
     '--external-memory-accounted-in-global-limit',
     '--initial-old-space-size=512',
-    '--min-semi-space-size=16',
+    '--min-semi-space-size=32',
     '--no-flush-bytecode',
     // Short tests end before V8's last compiler tier pays off, and the other workers leave no core for a collector's threads.
     ...(suite === 'short' ? ['--max-opt=2', '--single-threaded-gc'] : []),
@@ -48,7 +51,9 @@ const SHARED_WORKERS = {
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
 // Most brokers of tests end before the work of V8's last compiler tier pays off. It took a third of their CPU time.
-process.env['QUEEN_TEST_NODE_FLAGS'] ??= `--max-opt=2 ${SAVE_COMPILE_CACHE}`;
+// The tier below it starts ten times later than it would.
+process.env['QUEEN_TEST_NODE_FLAGS'] ??=
+  `--max-opt=2 --invocation-count-for-maglev=4000 ${SAVE_COMPILE_CACHE}`;
 
 export default defineConfig({
   resolve: { conditions: ['source'] },
@@ -68,6 +73,7 @@ export default defineConfig({
     // Far beyond what any test takes: a machine that is busy with other work is no failure.
     testTimeout: suite === 'short' ? 180_000 : 900_000,
     hookTimeout: 120_000,
+    maxConcurrency: 32,
     expect: { poll: { timeout: 60_000 } },
     sequence: { sequencer: sequencerOf(files) },
     projects: PROJECTS.map((name) => ({
@@ -75,7 +81,8 @@ export default defineConfig({
       test: {
         name,
         include: files.filter(({ project }) => project === name).map(({ path }) => path),
-        ...(name === 'cluster' ? LAST : PARALLEL),
+        ...(suite === 'short' || name === 'virtual-time' ? COMPUTING : WAITING),
+        ...(name === 'cluster' && LAST),
         ...(name !== 'isolated' && SHARED_WORKERS),
         ...(name === 'virtual-time' && LOW_PRIORITY),
       },

@@ -17,12 +17,14 @@ export const FIRST_FILES: readonly string[] = [
   'test/e2e/package/toolchains.long.test.ts',
   'test/upgrade/conversion.long.test.ts',
   'test/upgrade/frozen.long.test.ts',
+  'test/upgrade/recorded-state.long.test.ts',
   'test/integration/disk-space.long.test.ts',
   'test/integration/guides.long.test.ts',
   'bench/tools.long.test.ts',
   'test/checklist/exceptions.long.test.ts',
   'test/upgrade/frozen.test.ts',
   'test/simulation/seed-range.test.ts',
+  'test/simulation/mutants.long.test.ts',
   'test/model/model.test.ts',
 
   // The chaos run takes one of the two cluster workers for four minutes. The files that run beside it

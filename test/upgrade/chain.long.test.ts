@@ -13,7 +13,7 @@ import { clockAt, Deployment } from './frozen/deployment.ts';
 import { expectTopics, readRecording } from './frozen/recording.ts';
 import { unpack } from './frozen/tar.ts';
 import { expectAborted } from './frozen/version-4.ts';
-import { clusterVersionOf, RELEASES, runsCostlyCases } from './releases.ts';
+import { clusterVersionOf, RELEASES } from './releases.ts';
 
 const WITH_CHAIN = RELEASES.filter((commit) => clusterVersionOf(commit) >= 4);
 
@@ -78,20 +78,17 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
     ['at its end, after it was continued', last, [], true],
     ['before a queue was deleted, after it was continued', earlier, atEarlier, true],
   ] as const;
-  it.each(runsCostlyCases(commit) ? cases : cases.slice(0, 1))(
-    'is whole when it is restored %s',
-    async (_, moment, flags, isContinued) => {
-      const deployment = await Deployment.create(1);
-      onTestFinished(() => deployment.dispose());
-      await deployment.restore(
-        isContinued ? await continued(`${path}.chain.tar.gz`) : folder,
-        ...flags,
-      );
-      await deployment.start(clockAt(moment.atMs + 60_000), true);
-      await expectUpgraded(deployment.nodes[0]!.client, commit, moment.reads);
-      await expectTopics(deployment, moment.topics);
-      for (const open of moment.transactions)
-        await expectAborted(await deployment.connectKafka(), open);
-    },
-  );
+  it.each(cases)('is whole when it is restored %s', async (_, moment, flags, isContinued) => {
+    const deployment = await Deployment.create(1);
+    onTestFinished(() => deployment.dispose());
+    await deployment.restore(
+      isContinued ? await continued(`${path}.chain.tar.gz`) : folder,
+      ...flags,
+    );
+    await deployment.start(clockAt(moment.atMs + 60_000), true);
+    await expectUpgraded(deployment.nodes[0]!.client, commit, moment.reads);
+    await expectTopics(deployment, moment.topics);
+    for (const open of moment.transactions)
+      await expectAborted(await deployment.connectKafka(), open);
+  });
 });

@@ -14,7 +14,7 @@ import { clockAt, Deployment, SIZES } from './frozen/deployment.ts';
 import { expectResponses, expectTopics, readRecording } from './frozen/recording.ts';
 import { expectTransaction } from './frozen/version-4.ts';
 import { metric } from './metric.ts';
-import { clusterVersionOf, RELEASES, runsCostlyCases } from './releases.ts';
+import { clusterVersionOf, RELEASES } from './releases.ts';
 
 const TEN_YEARS_MS = 3650 * 86_400_000;
 const EXPIRING = /\.(purged\/purged|crashing\/a|reports\/(completed|failed))$/;
@@ -22,9 +22,7 @@ const EXPIRING_FROM_VERSION_6 =
   /\.(reports\/cancelled|(tasks|sealed)\/purged|emptied\/plain|(live|expired)\/Default)$/;
 /** The queue of a task has the preset `jobs`, and the partitions `others` are empty. */
 const EXPIRING_FROM_VERSION_8 = /\.(sealed-)?flows(-child)?\/|-pages\/others$/;
-const CASES = RELEASES.flatMap((commit) =>
-  SIZES.map(([name, size]) => ({ commit, name, size })),
-).filter(({ commit, size }) => size === 1 || runsCostlyCases(commit));
+const CASES = RELEASES.flatMap((commit) => SIZES.map(([name, size]) => ({ commit, name, size })));
 
 describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
   const {
@@ -173,7 +171,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     await expectWholeInSegments(deployment, clock);
   });
 
-  if (size > 1 || !runsCostlyCases(commit)) return;
+  if (size > 1) return;
 
   if (clusterVersionOf(commit) >= 2)
     it('is whole when its backup is restored, and when that has moved to segments', async () => {

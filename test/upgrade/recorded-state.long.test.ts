@@ -32,7 +32,7 @@ import { expectCut } from './frozen/version-6/generations.ts';
 import { expectGroups, expectKeptPartition } from './frozen/version-6/kafka-groups.ts';
 import { expectFinished, expectHeld } from './frozen/version-7/checks.ts';
 import { expectResumed, expectSuspended } from './frozen/version-8/checks.ts';
-import { clusterVersionOf, LAST_RELEASE, RELEASES, runsCostlyCases } from './releases.ts';
+import { clusterVersionOf, LAST_RELEASE, RELEASES } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
 const FORTY_DAYS_MS = 40 * 86_400_000;
@@ -46,8 +46,7 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
   const single = readRecording(commit, 'single-node');
   const { path, frozenAtMs, reads, moments = [], cuts = [] } = single;
 
-  const sizes = SIZES.filter(([, size]) => size === 1 || runsCostlyCases(commit));
-  it.each(sizes)('goes on from its %s directories', async (name, size) => {
+  it.each(SIZES)('goes on from its %s directories', async (name, size) => {
     const recording = readRecording(commit, name);
     const deployment = await create(size);
     await deployment.unpack(`${recording.path}.tar.gz`);
@@ -114,8 +113,6 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
         expect(messages).toMatchObject([{ data: 6 }]);
       },
     );
-
-  if (!runsCostlyCases(commit)) return;
 
   it('is on a standby of three nodes that is promoted without its source', async () => {
     const cluster = readRecording(commit, 'cluster');

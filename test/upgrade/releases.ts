@@ -20,11 +20,6 @@ export const LAST_RELEASE = RELEASES.at(-1)!;
 /** The last release that writes older formats. Its recording also has directories in the middle of an upgrade. */
 export const LAST_WITH_OLD_WRITERS = '400e2243';
 
-/** Whether the costly cases of a recording run. Those of 0.6.0 and later do not fit into the time of `.ci/run`. */
-export function runsCostlyCases(release: string): boolean {
-  return process.env['QUEEN_TEST_RELEASES'] !== 'last' || clusterVersionOf(release) < 7;
-}
-
 /** The cluster version of a release: each has one more than the last. */
 export function clusterVersionOf(release: string): number {
   return RELEASES.indexOf(release) + 1;

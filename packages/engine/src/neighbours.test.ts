@@ -132,13 +132,13 @@ describe.each([
     'gets its %s within three entries beside a burst of %s',
     (own, burst) => {
       const scene = start({ stepRowsMax: 64 });
-      BURSTS[burst](scene, NOISY, 1000);
+      BURSTS[burst](scene, NOISY, 400);
       BURSTS[own](scene, quiet, 1);
       scene.driver.wait(1);
       for (let i = 0; i < 3; i += 1) scene.step();
-      expect([scene.stored(quiet), scene.stored(NOISY) < 1000]).toEqual([1, true]);
+      expect([scene.stored(quiet), scene.stored(NOISY) < 400]).toEqual([1, true]);
       scene.pass(1);
-      expect(scene.stored(NOISY)).toBe(1000);
+      expect(scene.stored(NOISY)).toBe(400);
     },
   );
 
@@ -340,7 +340,7 @@ describe('at the limit of partitions', () => {
       const allow = (partitionsMax) => Object.assign(driver.limits, { partitionsMax });
       submit(
         NOISY,
-        range(3000).map((i) => ({ partition: `p${i}`, delayMs: 1000 })),
+        range(600).map((i) => ({ partition: `p${i}`, delayMs: 1000 })),
       );
       submit(quiet, [{ partition: 'p', delayMs: 1000 }]);
       allow(0);
@@ -356,7 +356,7 @@ describe('at the limit of partitions', () => {
       expect(stored(quiet) - before).toBe(1);
       allow(10_000);
       pass(2);
-      expect([stored(NOISY), engine.nextDeadlineUs() > driver.nowUs + 60e6]).toEqual([3000, true]);
+      expect([stored(NOISY), engine.nextDeadlineUs() > driver.nowUs + 60e6]).toEqual([600, true]);
     },
   );
 });

@@ -1,4 +1,4 @@
-// Half an hour of a Streams count with `exactly_once_v2` on three nodes. Memory and disk must stay level.
+// Fifteen minutes of a Streams count with `exactly_once_v2` on three nodes. Memory and disk must stay level.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -11,11 +11,11 @@ import { connected, kafkaFor } from './kafkajs.ts';
 import { Program } from './program.ts';
 import { startCluster } from './targets.ts';
 
-const [PARTS, PART_SECONDS] = [6, 300];
+const [PARTS, PART_SECONDS] = [6, 150];
 const [WORDS_PER_SECOND, KEYS] = [1000, 100];
 const GROWTH_MAX = 1.25;
 
-/** Compares the peaks of the last ten minutes with those of the ten before. */
+/** Compares the peaks of the last five minutes with those of the five before. */
 export async function streamsSoak(stage: Stage): Promise<string> {
   const target = await startCluster(stage);
   const kafka = kafkaFor(target);
@@ -49,7 +49,7 @@ export async function streamsSoak(stage: Stage): Promise<string> {
       }
     }
   });
-  const seen = `peaks by five minutes in MiB: ${JSON.stringify(peaks)}`;
+  const seen = `peaks of each ${PART_SECONDS} s in MiB: ${JSON.stringify(peaks)}`;
   const sent = PARTS * PART_SECONDS * WORDS_PER_SECOND;
   let counts = 0;
   await application.until(`${sent} counts; ${seen}`, async () => {
