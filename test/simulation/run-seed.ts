@@ -301,6 +301,8 @@ class Run {
     await this.#until('every member applies everything and repairs its segments', DRAIN_US, () => {
       return memberships.members().every((node) => {
         if (node.isLost || node.disk.segmentDamage.isPresent) return false;
+        // The disk has a repaired manifest a moment before the process uses it.
+        if (node.process?.log?.messages.isDamaged) return false;
         const replica = node.running?.broker?.replica;
         return replica?.isCurrent === true && replica.appliedIndex === observer.committed.lastIndex;
       });

@@ -169,4 +169,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'I1 nothing acknowledged is lost',
     what: 'the check wanted segments to keep the messages of an entity that was erased in a topic',
   },
+  {
+    seed: 374_129_005,
+    profile: 'current',
+    property: 'I1 nothing acknowledged is lost',
+    what: 'the final check read a damaged segment while the write of its repaired manifest was ending',
+  },
 ];
