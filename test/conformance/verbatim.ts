@@ -22,6 +22,7 @@ export const VERBATIM: readonly (readonly [string, string])[] = [
   ['text outside the BMP', '"𝄞 \u2028 \u2029"'],
   ['deep nesting', '['.repeat(DEPTH) + ']'.repeat(DEPTH)],
   ['an empty key', '{"":{"":[]}}'],
+  ['a text that looks like the end of its item', String.raw`"},{\"queue\":\"x\"}]"`],
 ];
 
 /** All of them in one payload. */

@@ -32,6 +32,12 @@ const requests: readonly Rule[] = [
       }),
     ),
   ]),
+  rule('§3 items under "acks" are a 400 that names "acknowledgments"', async (scene) => {
+    await scene.fill(1);
+    const acks = [ackItem(await scene.claim(), 0)];
+    const response = await scene.send('POST', '/ack/batch', { acks });
+    expect(expectError(response, 400)['error']).toContain('"acknowledgments"');
+  }),
   rule('§3 the group of the request counts', async (scene) => {
     await scene.fill(1);
     const batch = await scene.claim({ consumerGroup: scene.group });
@@ -113,6 +119,16 @@ const requests: readonly Rule[] = [
       expect(await scene.ackAll(batch)).toMatchObject([{ success: true, leaseReleased: true }]);
     }),
   ),
+  rule('§3 an unknown status does not stop the other items', async (scene) => {
+    await scene.fill(3);
+    const batch = await scene.claim();
+    expect(await scene.ack(batch, [0, { at: 1, status: 'done' }])).toMatchObject([
+      { success: true, leaseReleased: false },
+      { success: false, leaseReleased: false, error: expect.stringMatching(/unknown status/i) },
+    ]);
+    await scene.ack(batch, [{ at: 1, status: 'retry' }]);
+    expect(payloads(await scene.claim())).toEqual([1, 2]);
+  }),
   rule('§3 an absent status completes', async (scene) => {
     await scene.fill(1);
     await scene.ack(await scene.claim(), [0]);
@@ -187,10 +203,11 @@ const response: readonly Rule[] = [
   rule('§3.1 a lease that ran out is refused after its redelivery', async (scene) => {
     await scene.fill(1);
     const slow = await scene.claim({ leaseSeconds: 1 });
-    await scene.claimLater();
+    const next = await scene.claimLater();
     const [verdict] = await scene.ackAll(slow);
-    expect(verdict?.success).toBe(false);
+    expect(verdict).toMatchObject({ success: false, leaseReleased: false });
     expect(verdict?.error).toMatch(INVALID_LEASE);
+    expect(await scene.ackAll(next)).toMatchObject([{ success: true, leaseReleased: true }]);
   }),
   rule('§3.1 an id that is not in range is unresolvable or already committed', async (scene) => {
     await scene.fill(1);
@@ -223,12 +240,13 @@ const response: readonly Rule[] = [
 
 const completing: readonly Rule[] = [
   rule('§3.2 a repeat of the ack that settled the lease succeeds again', async (scene) => {
-    await scene.fill(2);
-    const batch = await scene.claim();
+    await scene.fill(3);
+    const batch = await scene.claim({ batch: 2 });
     await scene.ackAll(batch);
     expect(await scene.ackAll(batch)).toMatchObject(
       Array(2).fill({ success: true, error: null, leaseReleased: true }),
     );
+    expect(payloads(await scene.claim())).toEqual([2]);
   }),
   rule('§3.2 a repeat of a partial ack is a success', async (scene) => {
     await scene.fill(3);

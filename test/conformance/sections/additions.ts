@@ -36,6 +36,20 @@ export const ADDITIONS: Section = {
       await keyed(scene, '/push', body, 'l');
       expect((await scene.claim()).messages).toHaveLength(2);
     }),
+    rule('§17 an Idempotency-Key with another route or body is another request', async (scene) => {
+      const { queue } = scene;
+      await keyed(scene, '/configure', { queue, options: {} }, 'k');
+      for (const payload of [1, 2])
+        await keyed(scene, '/push', { items: [{ queue, payload }] }, 'k');
+      expect(payloads(await scene.claim())).toEqual([1, 2]);
+    }),
+    rule('§17 an Idempotency-Key that is too long is a 400 that stores nothing', async (scene) => {
+      const body = JSON.stringify({ items: [{ queue: scene.queue, payload: 1 }] });
+      const headers = { 'idempotency-key': 'k'.repeat(5000) };
+      const response = await scene.client.request('POST', '/api/v1/push', { body, headers });
+      expectError(response, 400, 'bad_request');
+      expect(await scene.pop()).toBeUndefined();
+    }),
     rule('§17 a transaction repeated with its Idempotency-Key is done once', async (scene) => {
       const body = { operations: [{ type: 'push', queue: scene.queue, payload: 1 }] };
       await keyed(scene, '/transaction', body, 'k');
@@ -136,6 +150,6 @@ export const ADDITIONS: Section = {
     }),
     uncheckedRule('§17 a backup holds everything', 'copies all of a shared broker; cluster'),
     uncheckedRule('§17 an Idempotency-Key is remembered for 10 minutes', 'takes minutes'),
-    uncheckedRule('§17 push and pop maintenance', 'would stop a shared broker; integration'),
+    uncheckedRule('§17 push and pop maintenance', 'would stop a shared broker'),
   ],
 };

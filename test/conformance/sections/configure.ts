@@ -56,7 +56,7 @@ const merging: readonly Rule[] = [
     const response = await scene.send('POST', '/configure', { queue: scene.queue, options: {} });
     expect(response.status).toBe(200);
   }),
-  ...['{}', '{"queue":[7]}', '{"queue":null}', '[]', 'x', ''].map((body) =>
+  ...['{}', '{"queue":[7]}', '{"queue":null}', '{"queue":true}', '[]', 'x', ''].map((body) =>
     rule(`§6 the body ${JSON.stringify(body)} is a 400`, async (scene) => {
       expectError(await scene.text('/configure', body), 400);
     }),
@@ -130,6 +130,18 @@ const merging: readonly Rule[] = [
     await scene.claim({ autoAck: true, batch: 1 });
     await scene.configure({}, { mode: 'replace' });
     expect((await scene.claim()).messages).toMatchObject([{ offset: 1 }]);
+  }),
+  rule('§6 a new leaseTime applies to messages that were pushed before', async (scene) => {
+    await scene.fill(1);
+    await scene.configure({ leaseTime: 200 });
+    const { newExpiresAt } = await scene.client.extend((await scene.claim()).leaseId, 1);
+    expect(Math.abs((Date.parse(newExpiresAt ?? '') - Date.now()) / 1000 - 200)).toBeLessThan(20);
+  }),
+  rule('§6 a request with one bad option changes no other', async (scene) => {
+    const before = optionsOf(await scene.configure({ leaseTime: 10 }));
+    const body = { queue: scene.queue, options: { retryLimit: 9, ttl: [] } };
+    expectError(await scene.send('POST', '/configure', body), 400, 'bad_request');
+    expect((await scene.client.queueRow(scene.queue))?.options).toEqual(before);
   }),
   rule('§6 unknown options are ignored', async (scene) => {
     expect(optionsOf(await scene.configure({ colour: 'red' }))).not.toHaveProperty('colour');
@@ -242,6 +254,7 @@ const response: readonly Rule[] = [
   rule('§6.2 read, edit, write round-trips', async (scene) => {
     const echoed = optionsOf(await scene.configure({ leaseTime: 77, retentionSinkHold: 's' }));
     expect(optionsOf(await scene.configure(echoed))).toEqual(echoed);
+    expect(optionsOf(await scene.configure(echoed, { mode: 'replace' }))).toEqual(echoed);
   }),
   rule('§6.2 the queue id stays the same', async (scene) => {
     const { queueId } = await scene.configure({});

@@ -53,9 +53,10 @@ const transport: readonly Rule[] = [
     const response = await scene.text('/push', 'nonsense');
     expect(response.headers['content-type']).toMatch(/^application\/json\b/);
   }),
-  rule('§0.1 a 204 has neither body nor Content-Length nor Transfer-Encoding', async (scene) => {
+  rule('§0.1 a 204 has no body and no header that describes one', async (scene) => {
     const response = await scene.popResponse(`/queue/${scene.queue}`);
     expect(response).toMatchObject({ status: 204, text: '' });
+    expect(response.headers).not.toHaveProperty('content-type');
     expect(response.headers).not.toHaveProperty('content-length');
     expect(response.headers).not.toHaveProperty('transfer-encoding');
   }),
@@ -86,13 +87,13 @@ const transport: readonly Rule[] = [
     }),
   ),
   rule('§0.1 the path segment of a queue is percent-decoded', async (scene) => {
-    const queue = `${scene.queue}/a b%ä`;
+    const queue = `${scene.queue}/a b%ä%41?#&=+`;
     await scene.fill(1, { queue });
     const response = await scene.popResponse(`/queue/${encodeURIComponent(queue)}`);
     expect(JSON.parse(response.text)).toMatchObject({ queue });
   }),
   rule('§0.1 the path segment of a partition is percent-decoded', async (scene) => {
-    const partition = 'a/b c+%2F';
+    const partition = 'a/b c+%2F — 客户';
     await scene.fill(1, { partition });
     const path = `/queue/${scene.queue}/partition/${encodeURIComponent(partition)}`;
     expect(JSON.parse((await scene.popResponse(path)).text)).toMatchObject({ partition });
@@ -223,10 +224,15 @@ const identifiers: readonly Rule[] = [
 ];
 
 const timestamps: readonly Rule[] = [
-  rule('§0.3 createdAt of a pop has microseconds and Z', async (scene) => {
-    await scene.fill(1);
-    expect(first(await scene.claim()).createdAt).toMatch(MICROSECONDS);
-  }),
+  rule(
+    '§0.3 createdAt of a pop is the time of the push, with microseconds and Z',
+    async (scene) => {
+      await scene.fill(1);
+      const { createdAt } = first(await scene.claim());
+      expect(createdAt).toMatch(MICROSECONDS);
+      expect(Math.abs(Date.now() - Date.parse(createdAt))).toBeLessThan(60_000);
+    },
+  ),
   rule('§0.3 the expiry of a lease has milliseconds and Z', async (scene) => {
     await scene.fill(1);
     const { leaseId } = await scene.claim();

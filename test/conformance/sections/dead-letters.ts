@@ -220,6 +220,12 @@ const replaying: readonly Rule[] = [
     expectKeys(moved, MOVED_KEYS);
     expect(moved).toMatchObject({ result: 'moved', originalTransactionId: 't0' });
   }),
+  rule('§8.2 retry of a message may name a queue and a partition', async (scene) => {
+    const place = { queue: scene.name('again'), partition: 'p' };
+    const moved = await scene.post(`${await filedAddress(scene)}/retry`, place);
+    expect(moved).toMatchObject({ result: 'moved', ...place });
+    expect(payloads(await scene.client.popPartition(place.queue, 'p'))).toEqual([0]);
+  }),
   rule('§8.2 retry of a live message is 404 gone', async (scene) => {
     await scene.fill(1);
     const { partitionId } = await scene.claim();
@@ -255,6 +261,13 @@ const removal: readonly Rule[] = [
     await scene.ack(batch, [{ at: 0, status: 'dlq' }], scene.group);
     expect(expectJson(await scene.send('DELETE', address), 200)).toMatchObject({ deleted: 2 });
   }),
+  rule('§8.3 deleting a message leaves the dead letters of the others', async (scene) => {
+    const [row] = await filed(scene, 3);
+    const address = `/messages/${String(row?.['partitionId'])}/t1`;
+    expect(expectJson(await scene.send('DELETE', address), 200)).toMatchObject({ deleted: 1 });
+    expectError(await scene.send('DELETE', address), 404);
+    expect(await scene.letters()).toMatchObject([{ offset: 2 }, { offset: 0 }]);
+  }),
   rule('§8.3 a live message cannot be deleted', async (scene) => {
     await scene.fill(1);
     const batch = await scene.claim();
@@ -266,12 +279,14 @@ const removal: readonly Rule[] = [
   rule('§8.3 an unknown partition is a 404', async (scene) => {
     expectError(await scene.send('DELETE', `/messages/nonsense/${scene.queue}`), 404);
   }),
-  rule('§8.3 a purge removes all dead letters of a queue', async (scene) => {
+  rule('§8.3 a purge removes all dead letters of a queue, and no message', async (scene) => {
     await filed(scene, 3);
+    await scene.push(['live'], { transactionId: 'live' });
     const body = expectJson<Json>(await scene.send('DELETE', `/dlq?queue=${scene.queue}`), 200);
     expectKeys(body, 'success queue consumerGroup deleted');
     expect(body).toEqual({ success: true, queue: scene.queue, consumerGroup: null, deleted: 3 });
     expect(await scene.letters()).toEqual([]);
+    expect(payloads(await scene.claim())).toEqual(['live']);
   }),
   rule('§8.3 a purge may name a group', async (scene) => {
     await filed(scene);

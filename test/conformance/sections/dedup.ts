@@ -92,9 +92,9 @@ export const DEDUP: Section = {
       expect(await scene.fill(1)).toMatchObject([{ status: 'duplicate', offset: 0 }]);
     }),
     rule('§12 acked messages still dedup', async (scene) => {
-      await scene.fill(1);
+      const [original] = await scene.fill(1);
       await scene.claim({ autoAck: true });
-      expect(await scene.fill(1)).toMatchObject([{ status: 'duplicate' }]);
+      expect(await scene.fill(1)).toEqual([{ ...original, status: 'duplicate' }]);
       expect(await scene.pop()).toBeUndefined();
     }),
     rule('§12 dead letters still dedup', async (scene) => {
@@ -121,7 +121,10 @@ export const DEDUP: Section = {
       const responses = await Promise.all(Array.from({ length: 10 }, () => scene.fill(1)));
       const statuses = responses.map(([verdict]) => String(verdict?.status)).toSorted();
       expect(statuses).toEqual([...Array(9).fill('duplicate'), 'queued']);
-      expect((await scene.claim()).messages).toHaveLength(1);
+      const { messages } = await scene.claim();
+      expect(messages).toHaveLength(1);
+      const stored = { message_id: messages[0]?.id, offset: 0 };
+      expect(responses.flat()).toMatchObject(Array(10).fill(stored));
     }),
     rule('§12 deleting the queue forgets its ids', async (scene) => {
       await scene.fill(1);

@@ -33,10 +33,11 @@ export const DELETE_QUEUE: Section = {
       await remove(scene);
       expect(await remove(scene)).toMatchObject({ deleted: false });
     }),
-    rule('§7 a deleted queue is in no list', async (scene) => {
+    rule('§7 a deleted queue is in no list and has no detail', async (scene) => {
       await scene.fill(1);
       await remove(scene);
       expect(await scene.client.queueRow(scene.queue)).toBeUndefined();
+      expect((await scene.send('GET', `/resources/queues/${scene.queue}`)).status).toBe(404);
     }),
     rule('§7 deleting removes messages and partitions', async (scene) => {
       await scene.fill(3, { partition: 'p' });
@@ -93,11 +94,20 @@ export const DELETE_QUEUE: Section = {
       expect(await scene.client.extend(batch.leaseId)).toMatchObject({ success: false });
       expect(await scene.ackAll(batch)).toMatchObject([{ success: false }]);
     }),
-    rule('§7 deleting one queue leaves others alone', async (scene) => {
+    rule('§7 an ack from a deleted queue touches no message of the next one', async (scene) => {
       await scene.fill(1);
-      await scene.fill(1, { queue: scene.name('other') });
+      const batch = await scene.claim();
       await remove(scene);
-      expect((await scene.client.pop(scene.name('other')))?.messages).toHaveLength(1);
+      await scene.fill(1);
+      expect(await scene.ackAll(batch)).toMatchObject([{ success: false }]);
+      expect(payloads(await scene.claim())).toEqual([0]);
+    }),
+    rule('§7 deleting a queue leaves one whose name begins with its name', async (scene) => {
+      const queue = `${scene.queue}-b`;
+      await scene.fill(1);
+      await scene.fill(1, { queue });
+      await remove(scene);
+      expect((await scene.client.pop(queue))?.messages).toHaveLength(1);
     }),
     rule('§7 no route clears a queue', async (scene) => {
       const response = await scene.send('DELETE', `/queues/${scene.queue}/clear`);

@@ -176,6 +176,8 @@ const fetching: readonly Rule[] = [
   rule('§11.1 an entry error ends the wait', async (scene) => {
     const startedAt = performance.now();
     await fetchEntry(scene, {}, { maxWaitMs: 20_000 });
+    await scene.fill(1);
+    await fetchEntry(scene, { offset: 9 }, { maxWaitMs: 20_000 });
     expect(performance.now() - startedAt).toBeLessThan(8_000);
   }),
   rule('§11.1 a fetch takes nothing', async (scene) => {

@@ -86,7 +86,9 @@ export const LEASE: Section = {
       });
     }),
     rule('§4 a lease id that is none is 200 with success false', async (scene) => {
-      expect(await extend(scene, 'nonsense', '{}')).toMatchObject({ success: false, renewed: 0 });
+      const leaseId = 'no lease at all';
+      const extension = await extend(scene, encodeURIComponent(leaseId), '{}');
+      expect(extension).toMatchObject({ leaseId, success: false, renewed: 0, expiresAt: null });
     }),
     rule('§4 a released lease is as unknown', async (scene) => {
       await scene.fill(1);
@@ -104,14 +106,15 @@ export const LEASE: Section = {
       expect(await extend(scene, leaseId, '{}')).toMatchObject({ success: false, renewed: 0 });
     }),
     rule('§4 an extended lease outlives its first expiry', async (scene) => {
-      const timeout = await scene.inShortWindow(async (leaseSeconds) => {
-        const { leaseId } = await scene.claim({ leaseSeconds });
-        await extend(scene, leaseId, '{"seconds":60}');
-        return leaseSeconds * 1000 + 1500;
+      const { batch, timeout } = await scene.inShortWindow(async (leaseSeconds) => {
+        const batch = await scene.claim({ leaseSeconds });
+        await extend(scene, batch.leaseId, '{"seconds":60}');
+        return { batch, timeout: leaseSeconds * 1000 + 1500 };
       }, 1);
       expect(await scene.pop({ wait: true, timeout })).toBeUndefined();
       await scene.push(['other'], { partition: 'other' });
       expect(payloads(await scene.claim())).toEqual(['other']);
+      expect(await scene.ackAll(batch)).toMatchObject([{ success: true, leaseReleased: true }]);
     }),
     rule('§4 an extended lease still takes acks', async (scene) => {
       await scene.fill(1);

@@ -183,6 +183,7 @@ const status: readonly Rule[] = [
     const batch = await scene.claim({ consumerGroup: scene.group });
     await scene.ack(batch, [{ at: 0, status: 'dlq' }], scene.group);
     expect(await statuses(scene)).toEqual(['dead_letter', 'pending']);
+    expect((await page(scene, '&status=dead_letter')).messages).toMatchObject([{ offset: 0 }]);
   }),
   rule('§10.1 busStatus counts the groups that passed', async (scene) => {
     await scene.fill(1);
@@ -251,6 +252,14 @@ const detail: readonly Rule[] = [
     expect(await show(scene, 't1')).toMatchObject({
       status: 'pending',
       consumerGroups: [{ consumed: false }],
+    });
+  }),
+  rule('§10.2 a group that holds the first lease has committed -1', async (scene) => {
+    await scene.fill(1);
+    await scene.claim({ consumerGroup: scene.group });
+    expect(await show(scene)).toMatchObject({
+      status: 'processing',
+      consumerGroups: [{ name: scene.group, committed: -1, consumed: false }],
     });
   }),
   rule('§10.2 a message comes with the options of its queue', async (scene) => {

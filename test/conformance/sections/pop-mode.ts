@@ -138,6 +138,15 @@ const MODES: readonly Rule[] = [
     await scene.ackAll(batch, consumerGroup);
     expect(payloads(await scene.claim({ consumerGroup }))).toEqual([2, 3]);
   }),
+  rule('§16 the 409 of a DELETE names a query parameter that drains', async (scene) => {
+    await share(scene, 1);
+    await take(scene);
+    const refusal = expectJson<Json>(await scene.send('DELETE', modePath(scene)), 409);
+    expect(refusal).toMatchObject({ code: 'mode_in_flight', inFlight: { leased: 1 } });
+    const [, query] = /add the query parameter (\S+) or/.exec(String(refusal['error'])) ?? [];
+    const response = await scene.send('DELETE', `${modePath(scene)}?${query}`);
+    expect(expectJson(response, 202)).toMatchObject({ state: 'draining' });
+  }),
   rule('§16 a conflating group is 422', async (scene) => {
     await scene.fill(1);
     await scene.claim({ consumerGroup: scene.group, conflation: true });

@@ -523,6 +523,7 @@ const leases: readonly Rule[] = [
     await scene.pop();
     const response = await scene.popResponse(`/queue/${scene.queue}`, { wait: true, timeout: 100 });
     expect(response).toMatchObject({ status: 204, text: '' });
+    expect(response.headers).not.toHaveProperty('content-length');
   }),
   rule('§2.5 a pop sees a push that was answered before', async (scene) => {
     for (let i = 0; i < 20; i += 1) {

@@ -136,14 +136,20 @@ const items: readonly Rule[] = [
     );
     expect(payloads(await scene.claim())).toEqual([2]);
   }),
+  rule('§1 a payload inside an unknown field is not the payload', async (scene) => {
+    const item = `{"payload":[1.50],"more":{"payload":0},"queue":"${scene.queue}"}`;
+    expect((await scene.text('/push', `{"trailing":null,"items":[${item}]}`)).status).toBe(201);
+    expect((await scene.popResponse(`/queue/${scene.queue}`)).text).toContain('"data":[1.50],');
+  }),
   rule('§1 escaped field names are the same names', async (scene) => {
     const text = String.raw`{"\u0069tems":[{"qu\u0065ue":"${scene.queue}","payl\u006fad":5}]}`;
     expect((await scene.text('/push', text)).status).toBe(201);
     expect(payloads(await scene.claim())).toEqual([5]);
   }),
   rule('§1 a payload of 1 MiB comes back whole', async (scene) => {
-    await scene.push(['x'.repeat(1_048_576)]);
-    expect(String(first(await scene.claim()).data)).toHaveLength(1_048_576);
+    const payload = 'message '.repeat(131_072);
+    await scene.push([payload]);
+    expect(first(await scene.claim()).data === payload).toBe(true);
   }),
 ];
 
@@ -197,9 +203,18 @@ const processing: readonly Rule[] = [
   }),
   rule('§1.1 one request may push to several queues', async (scene) => {
     const verdicts = await scene.client.push(
-      ['a', 'b'].map((word) => ({ queue: scene.name(word), payload: word })),
+      ['a', 'b', 'a'].map((word) => ({ queue: scene.name(word), payload: word })),
     );
-    expect(verdicts.map(({ queueName }) => queueName)).toEqual([scene.name('a'), scene.name('b')]);
+    expect(verdicts).toMatchObject([
+      { queueName: scene.name('a'), offset: 0 },
+      { queueName: scene.name('b'), offset: 0 },
+      { queueName: scene.name('a'), offset: 1 },
+    ]);
+  }),
+  rule('§1.1 concurrent requests to one partition get a range of offsets each', async (scene) => {
+    const requests = Array.from({ length: 40 }, () => scene.fill(3, { transactionId: null }));
+    const ranges = (await Promise.all(requests)).map((all) => all.map(({ offset }) => offset!));
+    expect(ranges.toSorted(([a], [b]) => a - b).flat()).toEqual([...Array(120).keys()]);
   }),
   rule('§1.1 duplicates leave no gap in the offsets of the rest', async (scene) => {
     await scene.fill(1);

@@ -61,6 +61,7 @@ const listing: readonly Rule[] = [
       total: 5,
       pending: 2,
       processing: 2,
+      completed: 0,
       deadLetter: 1,
     });
   }),
@@ -73,6 +74,7 @@ const listing: readonly Rule[] = [
     for (const word of ['a', 'b', 'c']) await scene.fill(1, { queue: scene.name(word) });
     const { queues } = await list(scene, `search=${scene.name('')}&limit=1&offset=1`);
     expect(queues.map(({ name }) => name)).toEqual([scene.name('b')]);
+    expect((await list(scene, `search=${scene.name('')}&offset=3`)).queues).toEqual([]);
   }),
   rule('§7 namespace filters the list', async (scene) => {
     for (const word of ['a', 'b']) await scene.fill(1, { queue: `${scene.queue}.${word}` });
@@ -83,6 +85,7 @@ const listing: readonly Rule[] = [
     for (const word of ['a', 'b']) await scene.fill(1, { queue: `${scene.queue}.${word}` });
     const { queues } = await list(scene, `namespace=${scene.queue}&task=b`);
     expect(queues.map(({ name }) => name)).toEqual([`${scene.queue}.b`]);
+    expect((await list(scene, `namespace=${scene.queue}&task=`)).queues).toHaveLength(2);
   }),
   rule('§7 stats=lanes is the short list', async (scene) => {
     await scene.fill(1);
@@ -197,7 +200,7 @@ const depths: readonly Rule[] = [
 ];
 
 const others: readonly Rule[] = [
-  rule('§7 sizes are bytes by partition', async (scene) => {
+  rule('§7 sizes are bytes by partition, and add up to retainedBytes', async (scene) => {
     for (const partition of ['a', 'b']) await scene.fill(1, { partition });
     const body = await scene.get<Json & { partitions: Record<string, number> }>(
       `/resources/queues/${scene.queue}/sizes`,
@@ -205,6 +208,8 @@ const others: readonly Rule[] = [
     expectKeys(body, 'queue partitions');
     expect(Object.keys(body.partitions).toSorted()).toEqual(['a', 'b']);
     expect(Object.values(body.partitions).every((bytes) => bytes > 0)).toBe(true);
+    const total = Object.values(body.partitions).reduce((sum, bytes) => sum + bytes);
+    expect(total).toBe((await scene.client.queueRow(scene.queue))?.retainedBytes);
   }),
   rule('§7 sizes of a missing queue are a 404', async (scene) => {
     expectError(await scene.send('GET', `/resources/queues/${scene.queue}/sizes`), 404);

@@ -43,7 +43,10 @@ async function output(scene: Scene): Promise<unknown[]> {
 const operations: readonly Rule[] = [
   rule('§5 acks and pushes commit together', async (scene) => {
     const { acks, push } = await work(scene);
-    expect(await transact(scene, [...acks, push])).toMatchObject({ success: true });
+    expect(await transact(scene, [...acks, push])).toMatchObject({
+      success: true,
+      results: [{ type: 'ack' }, { type: 'push' }],
+    });
     expect(await output(scene)).toEqual(['done']);
     expect(await scene.pop()).toBeUndefined();
   }),
