@@ -1,8 +1,9 @@
-// Consumer groups over an engine.
+// Consumer groups over an engine and on the test broker.
 
 import { formatTimestampMs, formatTimestampUs, formatUuid } from '@queen-ts/base';
 import { partitionIdText, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { createTestBroker } from '../../test-broker.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
 import type { EngineEdge } from '../../testing/engine-edge.ts';
 
@@ -269,4 +270,24 @@ describe('seeking', () => {
     const path = `${GROUPS}/${'g'.repeat(411)}/queues/q/seek`;
     expect((await edge.send('POST', path, { toEnd: true })).status).toBe(413);
   });
+});
+
+test('a push, a seek and a deletion each reach all of 6,000 partitions @slow', async () => {
+  await using broker = await createTestBroker();
+  const send = async (method: string, path: string, body?: object) =>
+    (await broker.fetch(path, { method, ...(body && { body: JSON.stringify(body) }) })).json();
+  const items = [...Array(6000).keys()].map((i) => ({
+    queue: 'q',
+    partition: `p${i}`,
+    payload: i,
+  }));
+  const verdicts = await send('POST', '/api/v1/push', { items });
+  expect(verdicts).toMatchObject(Array(6000).fill({ status: 'queued', offset: 0 }));
+  const listed = await send('GET', '/api/v1/resources/queues');
+  expect(listed).toMatchObject({ queues: [{ partitions: 6000 }] });
+  const moved = await send('POST', `${GROUPS}/g/queues/q/seek`, { toEnd: true });
+  expect(moved).toMatchObject({ partitionsUpdated: 6000 });
+  expect((await broker.fetch('/api/v1/pop/queue/q?consumerGroup=g')).status).toBe(204);
+  const deleted = await send('DELETE', `${GROUPS}/g/queues/q`);
+  expect(deleted).toMatchObject({ deletedPartitions: 6000, queues: ['q'] });
 });

@@ -1,8 +1,9 @@
-// Queue resources over an engine.
+// Queue resources over an engine and on the test broker.
 
 import { formatTimestampUs } from '@queen-ts/base';
 import { partitionIdText } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
+import { createTestBroker } from '../../test-broker.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
 
 interface Row {
@@ -206,4 +207,24 @@ describe('a queue without a name', () => {
     expect(deleted.body).toEqual({ deleted: true, existed: true, queue: '' });
     expect(await get(QUEUES)).toMatchObject({ queues: [] });
   });
+});
+
+test('a pop waits on when its queue is deleted, and the next push to the name wakes it', async () => {
+  await using broker = await createTestBroker();
+  const push = (payload: string) => {
+    const body = JSON.stringify({ items: [{ queue: 'q', payload }] });
+    return broker.fetch('/api/v1/push', { method: 'POST', body });
+  };
+  await push('old');
+  await broker.fetch('/api/v1/pop/queue/q?autoAck=true');
+  const waiting = broker.fetch('/api/v1/pop/queue/q?wait=true&timeout=20000');
+  await broker.clock.advance(1000);
+  const deleted = await broker.fetch(`${QUEUES}/q`, { method: 'DELETE' });
+  expect(await deleted.json()).toMatchObject({ deleted: true });
+  await push('new');
+  await broker.clock.advance();
+  await broker.close();
+  const response = await waiting;
+  expect(response.status).toBe(200);
+  expect(await response.json()).toMatchObject({ messages: [{ data: 'new' }] });
 });
