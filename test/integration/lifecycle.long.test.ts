@@ -3,6 +3,7 @@
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { eventually } from '../support/eventually.ts';
+import { expectJson } from '../support/http-client.ts';
 import type { HttpClient } from '../support/http-client.ts';
 
 const STOP_DEADLINE_MS = 10_000;
@@ -28,13 +29,17 @@ async function push(client: HttpClient, queue: string, count: number): Promise<v
   await client.push(items);
 }
 
+async function get(client: HttpClient, path: string): Promise<unknown> {
+  return expectJson(await client.request('GET', `/api/v1${path}`), 200);
+}
+
 describe('SIGTERM', () => {
   it('ends an idle broker with exit code 0', async () => {
     const broker = await launch();
     expect(await broker.terminate(STOP_DEADLINE_MS)).toEqual({ code: 0, signal: null });
   });
 
-  it('ends it while pops are waiting, and every one of them gets an answer', async () => {
+  it('ends it while pops and a fetch are waiting, and every one of them gets an answer', async () => {
     const broker = await launch();
     await push(broker.client, 'q', 1);
     await broker.client.pop('q', { autoAck: true });
@@ -42,10 +47,18 @@ describe('SIGTERM', () => {
       broker.client.popRaw('queue/q', { wait: true, timeout: 60_000 }),
     );
     await broker.client.parked(20);
+    const fetching = broker.client.post('/api/v1/fetch', {
+      entries: [{ queue: 'q', offset: 0 }],
+      maxWaitMs: 20_000,
+      minBytes: 1_000_000,
+    });
+    await broker.client.fetching(1);
     const exit = await broker.terminate(STOP_DEADLINE_MS);
     expect(exit).toEqual({ code: 0, signal: null });
     const statuses = (await Promise.all(waiting)).map(({ status }) => status);
     expect(statuses.every((status) => status === 204 || status === 503)).toBe(true);
+    const fetched = expectJson(await fetching, 200);
+    expect(fetched).toMatchObject({ entries: [{ records: [{ offset: 0 }] }] });
   });
 
   it('ends it under load, and every push that was answered is there afterwards', async () => {
@@ -125,6 +138,8 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
       expect(verdict?.offset).toBe(1);
       const response = await client.popRaw('queue/q', {});
       expect(response.text).toContain(`"data":${payload},"producerSub":null`);
+      const { partitionId } = expectJson<{ partitionId: string }>(response, 200);
+      expect(await get(client, `/messages/${partitionId}/t`)).toMatchObject({ transactionId: 't' });
     });
 
     it('its cursors, groups and subscriptions', async () => {
@@ -168,6 +183,41 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
       expect(await client.push([item])).toEqual([{ ...original, status: 'duplicate' }]);
     });
 
+    it('its responses by Idempotency-Key', async () => {
+      const body = JSON.stringify({ items: [{ queue: 'q', payload: 1 }] });
+      const request = { body, headers: { 'idempotency-key': 'k' } };
+      const { text } = await broker.client.request('POST', '/api/v1/push', request);
+      const client = await restart();
+      const repeat = await client.request('POST', '/api/v1/push', request);
+      expect(repeat).toMatchObject({ status: 201, text });
+      expect((await client.pop('q'))?.messages).toHaveLength(1);
+    });
+
+    it('both the ack and the push of a transaction', async () => {
+      await push(broker.client, 'q', 1);
+      const { partitionId, leaseId } = (await broker.client.pop('q')) ?? {};
+      const operations = [
+        { type: 'ack', transactionId: 't-0', partitionId, leaseId },
+        { type: 'push', items: [{ queue: 'out', payload: 'made' }] },
+      ];
+      const response = await broker.client.post('/api/v1/transaction', { operations });
+      expect(expectJson(response, 200)).toMatchObject({ success: true });
+      const client = await restart();
+      const made = await client.pop('out');
+      await client.deleteQueue('out');
+      expect(made?.messages).toMatchObject([{ data: 'made' }]);
+      expect(await client.pop('q')).toBeUndefined();
+      expect((await client.queueRow('q'))?.messages).toMatchObject({ completed: 1 });
+    });
+
+    it('its maintenance flags', async () => {
+      await broker.client.post('/api/v1/system/maintenance', { enabled: true });
+      const client = await restart();
+      const flags = await get(client, '/system/maintenance');
+      await client.post('/api/v1/system/maintenance', { enabled: false });
+      expect(flags).toMatchObject({ maintenanceMode: true, popMaintenanceMode: false });
+    });
+
     it('its dead letters and retry counts', async () => {
       await broker.client.configure('q', { retryLimit: 1 });
       await push(broker.client, 'q', 2);
@@ -181,7 +231,10 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
       expect(await fail(broker.client)).toBe(false);
       const client = await restart();
       expect(await fail(client)).toBe(true);
+      const letters = await get(client, '/dlq?queue=q');
+      expect(letters).toMatchObject({ messages: [{ transactionId: 't-0' }] });
       const again = await restart();
+      expect(await get(again, '/dlq?queue=q')).toEqual(letters);
       expect((await again.queueRow('q'))?.messages).toMatchObject({ deadLetter: 1, total: 2 });
     });
 
