@@ -174,9 +174,9 @@ const fetching: readonly Rule[] = [
     expect((await waiting).records).toHaveLength(2);
   }),
   rule('§11.1 an entry error ends the wait', async (scene) => {
-    const startedAt = performance.now();
-    await fetchEntry(scene, {}, { maxWaitMs: 20_000 });
     await scene.fill(1);
+    const startedAt = performance.now();
+    await fetchEntry(scene, { queue: scene.name('none') }, { maxWaitMs: 20_000 });
     await fetchEntry(scene, { offset: 9 }, { maxWaitMs: 20_000 });
     expect(performance.now() - startedAt).toBeLessThan(8_000);
   }),
