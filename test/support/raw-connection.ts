@@ -1,5 +1,5 @@
 // A bare TCP connection for what an HTTP client refuses to send: malformed requests, bodies that
-// stop half-way, readers that stop reading, connections that reset.
+// stop half-way, connections that reset.
 
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
@@ -52,11 +52,6 @@ export class RawConnection {
   /** Sends bytes. */
   send(bytes: string | Uint8Array): void {
     this.#socket.write(bytes);
-  }
-
-  /** Stops reading, so that the kernel's buffers fill up. */
-  pause(): void {
-    this.#socket.pause();
   }
 
   /** Resolves once at least one byte was received. */
