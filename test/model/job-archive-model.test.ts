@@ -23,7 +23,7 @@ import {
 import { JOB_STATES, nextStep } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
-import { testSeed } from '../support/seeds.ts';
+import { forEachSeed } from '../support/seeds.ts';
 
 const QUEUES = ['q', 'r'];
 const PARTITIONS = ['ann', 'anna', 'bob'];
@@ -32,13 +32,18 @@ const PARTITIONS = ['ann', 'anna', 'bob'];
 const STEP_US = 7e6;
 const LIFETIMES = [10, 80, 3000, 700_003];
 
+/** A record is checked again after an eighth of its age. This many steps allow for an age of seven rests. */
+const WAITS_MAX = 500;
+
 const RESULTS = [undefined, (id) => `"<${id}>"`, (id) => `"<${id}>${'x'.repeat(200)}"`];
 
 /** Runs the steps of one seed, and notes what a caller sees. */
 class Twin {
   readonly seen = [];
-  /** The step and id of each finished job that has outlasted its time, and that no other job needs. */
+  /** The step and id of each cancelled job that has outlasted its time, and that no other job needs. */
   readonly overdue = new Set();
+  /** The ids of the jobs that another job has needed. */
+  readonly #needed = new Set();
   readonly #dice: Dice;
   readonly #driver: EngineDriver;
   readonly #archives: boolean;
@@ -55,7 +60,8 @@ class Twin {
     this.#driver.checksRows = false;
   }
 
-  play(steps: number): void {
+  /** Yields what `#look` returns after each step. If it is resumed with `true`, it waits and looks again. */
+  *play(steps: number) {
     const driver = this.#driver;
     const weights = {
       submit: 8,
@@ -73,7 +79,11 @@ class Twin {
       this[step]();
       this.#pass(0);
       this.#pass(1);
-      this.#look();
+      const { length } = this.seen;
+      while (yield this.#look()) {
+        this.seen.length = length;
+        this.#pass(1);
+      }
       checkTotals(driver.replica, driver.nowUs);
       if (i % 20 === 0) expect(dump(restoredFrom(driver))).toEqual(dump(driver.replica));
     }
@@ -225,7 +235,9 @@ class Twin {
     return ids;
   }
 
-  #look(): void {
+  /** Returns the ids of the jobs that have outlasted their time because another job needed them, and now none does. */
+  #look(): string {
+    const released = [];
     const filter = this.#filter();
     this.seen.push(this.#list(filter), completed(countJobsIn(this.#view, filter)));
     const all = this.#list({}).map((id) => completed(readJob(this.#view, id, true)));
@@ -236,12 +248,14 @@ class Twin {
       const isNeeded = mayRun.some(({ job: { serial, step }, dependsOn }) =>
         step > 0 ? serial === job.parent && step === job.parentStep + 1 : dependsOn?.includes(id),
       );
-      if (!isNeeded && job.finishedUs > 0 && job.updatedUs + seconds * 1e6 < this.#driver.nowUs)
+      const isPast = job.finishedUs > 0 && job.updatedUs + seconds * 1e6 < this.#driver.nowUs;
+      if (isNeeded) this.#needed.add(id);
+      else if (isPast && state === 'cancelled')
         this.overdue.add(`${this.seen.findLast((it) => String(it).startsWith('step'))} ${id}`);
+      else if (isPast && this.#needed.has(id)) released.push(id);
       const texts = [result, error, message?.payload].map((it) => it && Buffer.from(it).toString());
       const shown = {
         ...view,
-        sizeBytes: 0,
         id,
         state,
         attempts,
@@ -252,6 +266,7 @@ class Twin {
       this.seen.push(JSON.stringify(shown), this.#resultsOf(id));
       if (step > 0) this.seen.push(this.#list({ parent: id }));
     }
+    return released.join();
   }
 
   #resultsOf(id: string) {
@@ -295,6 +310,7 @@ class Twin {
 
   /** Returns whether the command was accepted. */
   #note(outcome): boolean {
+    // A message id contains the log time, which the archive's own entries advance.
     this.seen.push({ ...outcome, idBase: undefined });
     return outcome.kind !== 'refused';
   }
@@ -307,22 +323,29 @@ class Twin {
   }
 }
 
-it('a caller sees the same jobs with and without the archive', () => {
-  for (let i = 0; i < (isLongSuite() ? caseCount(300) : 6); i += 1) {
-    const seed = testSeed() + i;
-    const [archiving, plain] = [true, false].map((it) => new Twin(seed, it));
-    try {
-      for (const twin of [archiving, plain]) twin.play(100);
-      const at = plain.seen.findIndex(
-        (it, n) => JSON.stringify(it) !== JSON.stringify(archiving.seen[n]),
-      );
-      const step = plain.seen.slice(0, at).findLast((it) => String(it).startsWith('step'));
-      // Such a record was still needed when it was due, and goes at a later check. The twins differ from there on.
-      const late = plain.overdue.symmetricDifference(archiving.overdue);
-      if (at >= 0 && [...late].some((it) => it.startsWith(`${step} `))) continue;
-      expect(archiving.seen[at], step).toEqual(plain.seen[at]);
-    } catch (cause) {
-      throw new Error(`seed ${seed}`, { cause });
-    }
+/** A record that was needed when it was due goes at a later check, whose time depends on where the record is. */
+function playInStep(twins: readonly Twin[]): void {
+  const plays = twins.map((it) => it.play(100));
+  for (let waits = 0; ;) {
+    const [one, other] = plays.map((it) => it.next(waits > 0));
+    if (one.done) return;
+    waits = one.value === other.value ? 0 : waits + 1;
+    expect(waits, `the expiry of ${JSON.stringify([one, other])}`).toBeLessThan(WAITS_MAX);
   }
+}
+
+it('a caller sees the same jobs with and without the archive', () => {
+  forEachSeed(isLongSuite() ? caseCount(300) : 6, (seed) => {
+    const [archiving, plain] = [true, false].map((it) => new Twin(seed, it));
+    playInStep([archiving, plain]);
+    const at = plain.seen.findIndex(
+      (it, n) => JSON.stringify(it) !== JSON.stringify(archiving.seen[n]),
+    );
+    const step = plain.seen.slice(0, at).findLast((it) => String(it).startsWith('step'));
+    // A cancelled record in memory stays until its groups have passed its message, and the archive leaves that to a tombstone.
+    const late = plain.overdue.symmetricDifference(archiving.overdue);
+    if (at >= 0 && [...late].some((it) => it.startsWith(`${step} `))) return 'abandoned';
+    expect(archiving.seen[at], step).toEqual(plain.seen[at]);
+    return 'compared';
+  });
 });

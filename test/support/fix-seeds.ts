@@ -3,4 +3,5 @@
 import * as fc from 'fast-check';
 import { testSeed } from './seeds.ts';
 
-fc.configureGlobal({ seed: testSeed() });
+// A property fails once `fc.pre` has abandoned a tenth as many cases as it must run.
+fc.configureGlobal({ seed: testSeed(), maxSkipsPerRun: 0.1 });

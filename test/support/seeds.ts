@@ -10,6 +10,25 @@ export function testSeed(fixed = 20_260): number {
   return Number(text);
 }
 
+/**
+ * Plays `count` seeds from {@link testSeed} on. A model abandons a seed that it cannot compare to its end. This throws if
+ * more than a tenth of the seeds, rounded up, were abandoned.
+ */
+export function forEachSeed(count: number, play: (seed: number) => 'compared' | 'abandoned'): void {
+  const seeds = Array.from({ length: count }, (_, i) => testSeed() + i);
+  const abandoned = seeds.filter((seed) => {
+    try {
+      return play(seed) === 'abandoned';
+    } catch (cause) {
+      throw new Error(`seed ${seed}`, { cause });
+    }
+  });
+  if (abandoned.length > Math.ceil(count / 10))
+    throw new Error(
+      `${abandoned.length} of ${count} seeds were abandoned: ${abandoned.join(', ')}`,
+    );
+}
+
 /** A seed for a tool that was given none. The tool must print it. */
 export function freshSeed(): number {
   return randomInt(1, 2 ** 31);
