@@ -38,6 +38,7 @@ it('at the oldest cluster version that serves', async () => {
     const from = log.lastIndex + 1;
     const asAnyone = memberSender(cluster, cluster.followers[0]);
     const send = (call) => asAnyone({}, call);
+    // The oldest cluster version refuses the data of later features, so a request may also miss what it acts on.
     const { status, text } = await send(callOf(await createData(send, { mayFail: true })));
     expect(status < 500 || text.includes('"cluster_version"'), `${name}: ${text}`).toBe(true);
     const written = kindsIn(

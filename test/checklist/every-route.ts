@@ -48,19 +48,39 @@ export function createData(send: Send, { mayFail = false } = {}): Promise<OwnerI
   });
 }
 
+/** The node's clock, and the durations that it measures from or to the present. */
+const BY_THE_CLOCK = [
+  'timestamp',
+  'safeTime',
+  'resolvedTs',
+  'clockMs',
+  'now_ms',
+  'waitMs',
+  'remainingMs',
+  'lagSeconds',
+  'maxTimeLag',
+  'timeLagSeconds',
+  'time_lag_seconds',
+  'lag_hours',
+  'oldestUnsettledAgeMs',
+];
+
 /** A response without what changes as time passes. */
 export function withoutAges({ status, text }: Awaited<ReturnType<Send>>): string {
   return (
     `${status} ${text}`
-      .replace(/"next":\d+,"applied":.*/, 'the end of the log, in a feed')
-      // The id of an event names the cluster, and a restore founds another.
+      // A feed names the end of the log, which background work and a restore move.
+      .replace(/"next":\d+,"applied":\d+/, '"next","applied"')
+      // A feed and the id of an event name the cluster, and a restore founds another.
+      .replace(/"clusterId":"[^"]*"(?=,"removedThrough")/, '"clusterId"')
       .replaceAll(/^id: \w+-/gm, 'id: ')
       // A restore also begins an epoch of the jobs' histories.
       .replace(/(?<="clockMs":\d+,"epoch"):\d+/, '')
       // Messages shrink when they move from the log to a segment.
       .replaceAll(/"diskBytes":\d+/g, '"diskBytes"')
-      .replaceAll(/"time":\{[^}]*\}/g, '"time"')
-      .replaceAll(/("\w*(?:TimeLag|Ms|_ms|[sS]econds|hours|timestamp|safeTime)"):[^,}]+/g, '$1')
+      // The overview sums up the ages of pending messages.
+      .replace(/(?<="lag":\{"time":)\{[^}]*\}/, '')
+      .replaceAll(new RegExp(`("(?:${BY_THE_CLOCK.join('|')})"):("[^"]*"|[\\d.]+)`, 'g'), '$1')
   );
 }
 

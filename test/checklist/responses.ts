@@ -5,15 +5,32 @@ import { createData, READS, tenantSender, withoutAges, WRITES } from './every-ro
 
 const PARTITIONS = Array.from({ length: 20 }, (_, i) => `p${i}`);
 
-/** These cover or prefer the partitions of the node that is asked. */
-const OF_ONE_NODE = /^ephemeral(Queues|Depth|Reset|Pop) /;
+/** The fields whose values may differ between two clusters, each with the requests in which they may. */
+const OWN_VALUES: readonly (readonly [requests: RegExp, fields: string])[] = [
+  // These routes cover or prefer the partitions of the node that is asked.
+  [/^ephemeralQueues /, 'depth|bytes|partitions|groups|cellBytes'],
+  [/^ephemeralDepth /, 'pending|partitionsPending|bytes|partitions|groups'],
+  [/^ephemeralReset /, 'dropped'],
+  [/^ephemeralPop /, 'partition'],
+  // These numbers count the entries, partitions or KV writes of all tenants.
+  [/^(listMessages|findMessages) /, 'seq'],
+  [/^findMessages /, 'next'],
+  [/^countDeadLetters /, 'start'],
+  [/^feed /, 'position'],
+  [/^(kv\w+|transaction) /, 'version'],
+  [/^locks /, 'token|expect'],
+  // The version of a stream's state is the time of its last write.
+  [/^(getStreamState|listStreamPartitions) /, 'state_version'],
+  // Each cluster hashes with a key of its own.
+  [/^(listMessages|findMessages) /, 'txnHash'],
+  // Stored messages, traces and stream states contain numbers that the cluster assigns, and those vary in length.
+  [/./, 'retainedBytes'],
+  [/^showQueueSizes /, 'dead|leased|waiting|work'],
+  [/^stateBudget /, 'usedBytes|usedRatio|streams|traces'],
+];
 
-/** Places in the log, sizes that include such places, and hashes with a cluster's own key. */
-const OF_ONE_CLUSTER =
-  /("(?:seq|position|start|next|(?:state_)?version|token|expect|txnHash|(?:retained|kv|used)Bytes|usedRatio)":)(?:"[^"]*"|[\d.e-]+)/g;
-
-/** These consist of such sizes. */
-const OF_SIZES = /^(showQueueSizes|stateBudget) /;
+/** A string, a number or a flat list. */
+const VALUE = /"[^"]*"|[\d.e-]+|\[[^\]]*\]/;
 
 /** The random part of a job's id has one to six digits. */
 const GENERATED_ID =
@@ -99,16 +116,19 @@ async function runWidePipelines(mode: string, ask): Promise<void> {
 
 /** Each generated id becomes its rank in the response, so equal ids stay equal. */
 function comparable(name: string, response): string {
-  if (OF_ONE_NODE.test(name))
-    return `${response.status} ${Object.keys(JSON.parse(response.text)).join()}`;
+  let text = withoutAges(response);
+  for (const [, fields] of OWN_VALUES.filter(([requests]) => requests.test(name)))
+    text = text.replaceAll(new RegExp(`("(?:${fields})":)(${VALUE.source})`, 'g'), '$1');
   const ranks = new Map();
-  const text = withoutAges(response)
-    .replaceAll(OF_ONE_CLUSTER, '$1')
-    .replaceAll(/^id: \d+/gm, 'id: ')
-    .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'a time')
-    .replaceAll(GENERATED_ID, (id) => {
-      if (!ranks.has(id)) ranks.set(id, ranks.size);
-      return `id ${ranks.get(id)}`;
-    });
-  return OF_SIZES.test(name) ? text.replaceAll(/:\d+/g, ':') : text;
+  return (
+    text
+      // The id of an event begins with the number of its partition.
+      .replaceAll(/^id: \d+/gm, 'id: ')
+      // The clusters get their data at different times.
+      .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'a time')
+      .replaceAll(GENERATED_ID, (id) => {
+        if (!ranks.has(id)) ranks.set(id, ranks.size);
+        return `id ${ranks.get(id)}`;
+      })
+  );
 }
