@@ -3,18 +3,19 @@
 import { hash } from 'node:crypto';
 import type { HttpClient } from '../../support/http-client.ts';
 
-/** Fields that depend on the moment of the request or on the process, not on stored data. */
+/** Fields that do not follow from the stored data. */
 const VOLATILE = new Set([
+  // The node's clock gives these times and ages.
   'safeTime',
   'now_ms',
   'maxTimeLag',
   'timeLagSeconds',
   'lagSeconds',
   'oldestUnsettledAgeMs',
-  'cellBytes',
+  // Messages shrink when they move from the log to a segment.
   'diskBytes',
 ]);
-/** The same for a job's history, whose entries have a stored `clockMs`. */
+/** A job's history names the time of the read, and an epoch that each restore or promotion begins. */
 const OF_THE_READ = new Set(['clockMs', 'epoch']);
 /** Longer strings are compared by their hash, which keeps the recordings small. */
 const STRING_LENGTH_MAX = 1000;
@@ -47,8 +48,7 @@ export async function send(client: HttpClient, read: Omit<Read, 'response'>): Pr
   if (status !== 200) throw new Error(`${path}: ${status} ${text}`);
   return JSON.parse(text, function (this: object, key, value: unknown) {
     if (path.endsWith('/history') && 'entries' in this && OF_THE_READ.has(key)) return undefined;
-    // A group turns from `Stable` to `Lagging` by time alone.
-    if (VOLATILE.has(key) || value === 'Stable' || value === 'Lagging') return undefined;
+    if (VOLATILE.has(key)) return undefined;
     const isLong = typeof value === 'string' && value.length > STRING_LENGTH_MAX;
     return isLong ? `sha256:${hash('sha256', value)}` : value;
   });

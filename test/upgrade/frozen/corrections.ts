@@ -1,7 +1,7 @@
 // Release 0.4.0 counts a cancelled job as pending. From cluster version 6 on, the job's group moves past it.
 // Release 0.5.0 has larger indexes of jobs, which count as a tenant's KV bytes.
 // It also shows jobs as KV rows, whose values are now read from the jobs.
-// Those are the only changes that an upgrade may make to the recorded responses.
+// With those in recording.ts, these are the only changes that an upgrade may make to the recorded responses.
 
 import { expect } from 'vitest';
 import type { HttpClient } from '../../support/http-client.ts';
@@ -35,11 +35,12 @@ export async function expectUpgraded(
   recorded: readonly Read[],
 ): Promise<void> {
   const reads = withCurrentSizes(release, recorded);
-  if (clusterVersionOf(release) !== 5) return expectResponses(client, reads);
+  const options = { omitsUnread: clusterVersionOf(release) <= 7 };
+  if (clusterVersionOf(release) !== 5) return expectResponses(client, reads, options);
   for (const read of reads) passCancelledJobs(read);
   for (const read of reads.filter(isOfJobPositions))
     await expect.poll(() => send(client, read)).toMatchObject(read.response as object);
-  await expectResponses(client, reads);
+  await expectResponses(client, reads, options);
 }
 
 /** A copy of the reads, with the sizes and routes that this build has. */
@@ -82,6 +83,7 @@ function passCancelledJobs(read) {
     for (const counts of [response.totals, partition.messages, partition.stats])
       completeOne(counts);
     partition.cursor.totalConsumed += 1;
+    // The group moves at the time of the upgrade.
     delete partition.lastActivity;
   } else if (path === '/api/v1/consumer-groups') {
     for (const group of response.filter(({ name }) => name === 'render')) {

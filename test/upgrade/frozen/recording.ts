@@ -13,14 +13,24 @@ import type { Recording } from './freeze.ts';
 import { produceAt, readKafka } from './kafka.ts';
 import type { KafkaState } from './kafka.ts';
 
+const GROUPS = '/api/v1/consumer-groups';
+
 /** `path` names the recording's files, without their endings. */
 export function readRecording(release: string, name: string): Recording & { path: string } {
   const path = join(recordingsOf(release), name);
-  return { ...(JSON.parse(readFileSync(`${path}.json`, 'utf8')) as Recording), path };
+  const recording = JSON.parse(readFileSync(`${path}.json`, 'utf8')) as Recording;
+  // The recordings up to 0.7.0 have a group's state only if it is `Dead`.
+  for (const { response } of recording.reads.filter((read) => read.path === GROUPS))
+    for (const group of response as { state?: string }[]) group.state ??= 'Stable';
+  return { ...recording, path };
 }
 
 /** A later build may add fields, but every recorded one has its value and every list its length. */
-export async function expectResponses(client: HttpClient, reads: readonly Read[]): Promise<void> {
+export async function expectResponses(
+  client: HttpClient,
+  reads: readonly Read[],
+  { omitsUnread = false } = {},
+): Promise<void> {
   // A linearizable read: after it the node has applied its whole log.
   const barrier = { path: '/api/v1/resources/queues/archived/depth' };
   await eventually('the node to catch up', () => send(client, barrier), 60_000);
@@ -28,7 +38,10 @@ export async function expectResponses(client: HttpClient, reads: readonly Read[]
   for (const read of reads) {
     const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
     let response = await send(client, read);
-    if (read.path === '/api/v1/consumer-groups') response = withoutUnread(response, read.response);
+    if (read.path === GROUPS) {
+      response = beforeLagging(response, read.response);
+      if (omitsUnread) response = withoutUnread(response, read.response);
+    }
     const expected = asOfToday(read.response, hasJobs);
     if (!includes(response, expected)) expect.soft(response, request).toMatchObject(expected);
   }
@@ -41,11 +54,22 @@ export async function expectResponses(client: HttpClient, reads: readonly Read[]
 function asOfToday(recorded, hasJobs) {
   return JSON.parse(JSON.stringify(recorded), (key, value) => {
     if (key === 'kvBytes' && hasJobs) return undefined;
-    // Like a stable group, one that has never consumed turns to `Lagging` by time alone if messages wait for it.
-    if (value?.state === 'Dead' && value.partitionsWithLag > 0) delete value.state;
     const isPipeline = value?.step > 0 && value.attempts !== undefined;
     return isPipeline ? { ...value, attempts: Math.max(value.attempts - value.step, 1) } : value;
   });
+}
+
+/** A group for which messages wait turns to `Lagging` by time alone. */
+function beforeLagging(rows, recorded) {
+  return rows.map((row) =>
+    row.state === 'Lagging' && row.partitionsWithLag > 0
+      ? { ...row, state: sameGroup(recorded, row)?.state }
+      : row,
+  );
+}
+
+function sameGroup(rows, { name, queueName }) {
+  return rows.find((it) => it.name === name && it.queueName === queueName);
 }
 
 /**
@@ -54,7 +78,7 @@ function asOfToday(recorded, hasJobs) {
  */
 function withoutUnread(rows, recorded) {
   return rows.flatMap((row) => {
-    const old = recorded.find((it) => it.name === row.name && it.queueName === row.queueName);
+    const old = sameGroup(recorded, row);
     if (old === undefined) return row.partitionCursors === 0 ? [] : row;
     const { totalLag, partitionsWithLag } = old;
     const hasGrown = !old.totals || old.totals.pending !== totalLag;
