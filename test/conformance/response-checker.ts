@@ -12,6 +12,9 @@ const DOCUMENT_ID = 'openapi';
 /** Enough of an answer to see what is wrong with it. */
 const TEXT_SHOWN_MAX = 300;
 
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const DATE_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+
 type Response = OpenApiDocument['components']['responses'][string];
 
 /** One method of one path of the document. */
@@ -29,7 +32,8 @@ const DOCUMENT = closed(JSON.parse(JSON.stringify(buildDocument()))) as OpenApiD
 const OPERATIONS = operationsOf(DOCUMENT);
 const ajv = new Ajv2020({
   strict: false,
-  validateFormats: false,
+  // `binary` and `int64` only choose the types of generated clients.
+  formats: { uuid: UUID, 'date-time': DATE_TIME, binary: true, int64: true },
   inlineRefs: false,
   code: { optimize: false },
 }).addSchema(DOCUMENT, DOCUMENT_ID);
