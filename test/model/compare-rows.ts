@@ -143,6 +143,7 @@ function compareCursor(
   deepStrictEqual(lease, leaseText(cursor.lease), `lease of the ${where}`);
   const attempts = row.attemptFrom === next ? row.attemptCount : 0;
   const allowed = cursor.attempt.from === next ? cursor.attempt.counts : [0];
+  // If retention has passed the cursor, its count is of a removed message, and the next pop may keep or reset it.
   const isPassed = row.next < logStart;
   ok(
     isPassed || allowed.includes(attempts),

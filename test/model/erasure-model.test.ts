@@ -45,8 +45,15 @@ it.each(Array.from({ length: caseCount(20) }, (_, i) => testSeed() + i))(
         };
         expect((await send('POST', '/timers', [timer])).status).toBe(200);
       } else {
-        const { status } = await send('DELETE', `/resources/queues/q${at}/partitions/${partition}`);
-        expect([200, 409]).toContain(status);
+        const response = await send('DELETE', `/resources/queues/q${at}/partitions/${partition}`);
+        const { status } = response;
+        // An erasure is refused if a reading queue's partition may have more than copies, and the last queue has no reader.
+        if (status !== 200)
+          expect([status, (await response.json()).code, at < LAST]).toEqual([
+            409,
+            'has_copies',
+            true,
+          ]);
         expect(await held(partition), `step ${step}`).toEqual(
           before.filter((entered) => status === 409 || entered > at),
         );

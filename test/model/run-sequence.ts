@@ -465,11 +465,13 @@ export class SequenceRun {
     else {
       const { emptyReason } = outcome;
       const { emptyReasons } = expected;
+      // A search that was cut short is planned again, so no client sees its reason.
       const isOpen = outcome.isCut;
       const isRight = emptyReason !== undefined && (isOpen || emptyReasons.includes(emptyReason));
       ok(isRight, `reason is ${emptyReason}, not ${emptyReasons.join('|')}`);
     }
     const policies = new Set(expected.conflations);
+    // The response has one flag, which is not defined for a pop that met no group or groups of both policies.
     if (policies.size !== 1) return;
     const conflation = policies.has(true);
     const conflict = pop.conflation !== undefined && pop.conflation !== conflation;

@@ -67,6 +67,7 @@ it('every query names only metrics and labels that a node serves', () => {
     if (process.platform !== 'linux' && name.endsWith('_fds')) continue;
     expect(families, selector).toContain(name.replace(/_bucket$/, ''));
     const samples = matches(scraped, new RegExp(`^${name}(\\W.*)`, 'gm')).join();
+    // A family whose event has not happened on this node has no series, and so shows no labels.
     if (samples === '') continue;
     for (const label of matches(labels, /(\w+)=/g).filter((it) => !TARGET_LABELS.includes(it))) {
       expect(samples, selector).toContain(`${label}="`);

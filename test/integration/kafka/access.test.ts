@@ -95,7 +95,7 @@ const apiNamed = (wanted) => [...APIS.values()].find((api) => api.name === wante
 const send = (client, api, body = CASES[api][1]) =>
   client.request(apiNamed(api), body, api === 'JoinGroup' ? 3 : undefined);
 
-/** Bytes become text, and what differs between two equal runs is left out. */
+/** Bytes become text. Ids are left out, because the broker gives each topic, member and producer a new one. */
 function textOf(response) {
   return JSON.stringify(response, (key, value) => {
     if (['topicId', 'memberId', 'leader', 'producerId'].includes(key)) return undefined;

@@ -109,6 +109,8 @@ async function moveBack(stage: Stage, hasLeader: boolean): Promise<string> {
   await restored.node.kill();
   const ends = readers.map(async (it) => {
     await it.until('a record or an error', () => /^(3|error)/.test(it.lines.at(-1)!));
+    // Both ends are right: a client that has forgotten its epoch reads the original from the start, and one that still
+    // sends the copy's epoch is told INCONSISTENT_CLUSTER_ID. Only a silent stall would hide the move (ADR 0101).
     assert.match(it.lines.join(' '), /^1 2 (1 3$|error .*Unexpected error code 104)/);
     return it.lines.at(-1) === '3' ? 'reads on' : 'gets error 104';
   });

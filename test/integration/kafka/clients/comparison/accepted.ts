@@ -11,7 +11,7 @@ export const ACCEPTED: readonly Accepted[] = [
   // The cluster and its topics
   { why: 'a leader epoch is a time', where: /\.leaderEpoch$/, ours: /^\d{7,}$/ },
   {
-    why: 'a later epoch is that of another cluster',
+    why: "a later epoch is that of another cluster, and Java's client would retry Kafka's error in silence",
     where: /^Fetch: later leader epoch: .*errorCode$/,
     ours: /^104$/,
   },
