@@ -8,7 +8,8 @@ import { entryOf } from '@queen-ts/bench/launcher';
 import { HttpClient } from '../../../support/http-client.ts';
 import type { Meddled, Meddling } from '../faults/meddle.ts';
 
-const HEALTH = { POLL_MS: 100, DEADLINE_MS: 60_000 } as const;
+/** On a busy machine, a member under load has taken over a minute to get its snapshot. */
+const HEALTH = { POLL_MS: 100, DEADLINE_MS: 300_000 } as const;
 const MEDDLE = new URL('../faults/meddle.ts', import.meta.url).href;
 
 /** Where a member is and what it is started with. */
