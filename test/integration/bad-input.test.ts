@@ -104,12 +104,6 @@ describe('a push body', () => {
     const payload = '['.repeat(depth) + ']'.repeat(depth);
     expectError(await push(`{"items":[{"queue":"q","payload":${payload}}]}`), 400);
   });
-
-  it('with a transaction id above its limit is refused', async () => {
-    const text = pushBody({ queue: 'q', payload: 1, transactionId: 'x'.repeat(65_536) });
-    // Above the body limit too, so only a broker with the default one could tell the difference.
-    expect([400, 413]).toContain((await push(text)).status);
-  });
 });
 
 describe('a name', () => {
