@@ -132,13 +132,14 @@ describe.each([
     'gets its %s within three entries beside a burst of %s',
     (own, burst) => {
       const scene = start({ stepRowsMax: 64 });
-      BURSTS[burst](scene, NOISY, 400);
+      const count = burst === 'timers' ? 1000 : 400;
+      BURSTS[burst](scene, NOISY, count);
       BURSTS[own](scene, quiet, 1);
       scene.driver.wait(1);
       for (let i = 0; i < 3; i += 1) scene.step();
-      expect([scene.stored(quiet), scene.stored(NOISY) < 400]).toEqual([1, true]);
+      expect([scene.stored(quiet), scene.stored(NOISY) < count]).toEqual([1, true]);
       scene.pass(1);
-      expect(scene.stored(NOISY)).toBe(400);
+      expect(scene.stored(NOISY)).toBe(count);
     },
   );
 
