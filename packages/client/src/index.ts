@@ -73,7 +73,6 @@ export type {
   JobPage,
   JobRemovalOptions,
 } from './features/jobs/list.ts';
-export type { Child, ChildError, StepEnd, WaitForOptions } from './features/jobs/step.ts';
 export type { SubmitOptions } from './features/jobs/encode.ts';
 export type { StepFailure } from './features/tasks/history.ts';
 export type { HistoryItem } from './features/tasks/timeline.ts';

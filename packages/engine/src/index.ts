@@ -18,7 +18,6 @@ export {
 } from './features/jobs/queries/read.ts';
 export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries/read.ts';
 export { readDependencies } from './features/jobs/queries/results.ts';
-export type { AwaitedJob } from './features/jobs/queries/results.ts';
 export { readWatchedJob } from './features/jobs/queries/watched.ts';
 export type { WatchedJob } from './features/jobs/queries/watched.ts';
 export { mustSealCommand, peerCipher } from './features/jobs/records/secret-commands.ts';

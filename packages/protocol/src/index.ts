@@ -251,7 +251,7 @@ export {
   TASK_GROUP,
 } from './features/jobs/convention.ts';
 export type { JobHolder, JobReport, JobState } from './features/jobs/convention.ts';
-export type { JobItem, JobsCommand, JobsOutcome, JobStep } from './features/jobs/feature.ts';
+export type { JobItem, JobsCommand, JobsOutcome } from './features/jobs/feature.ts';
 export { bytesOfWrite } from './features/jobs/history.ts';
 export type { HistoryWrite, HistoryWritten, SentEntry } from './features/jobs/history.ts';
 export { parseEvent, parseWrites } from './features/jobs/history-request.ts';
@@ -259,7 +259,7 @@ export type { SentWrite } from './features/jobs/history-request.ts';
 export { parseJobValue, type JobValue } from './features/jobs/kv-value.ts';
 export { isMarked, stepAt } from './features/jobs/marks.ts';
 export { parseReport } from './features/jobs/report.ts';
-export { parseJobs, parseStep } from './features/jobs/request.ts';
+export { parseJobs } from './features/jobs/request.ts';
 export { JOBS_RIDER } from './features/jobs/rider.ts';
 export { KAFKA_GROUP_LIMITS, MEMBER_EPOCH } from './features/kafka-groups/feature.ts';
 export type {

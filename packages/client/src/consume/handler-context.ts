@@ -2,7 +2,6 @@
 
 import { QueenError } from '../errors.ts';
 import type { Timers } from '../platform/time.ts';
-import { NonRetryableError } from './failure.ts';
 import type { JobContext } from './handler.ts';
 
 /** A handler that still runs this long after its timeout or cancellation counts as ignoring its signal. */
@@ -11,13 +10,6 @@ export const UNWIND_MS = 1000;
 const NONE: readonly never[] = Object.freeze([]);
 
 function ignore(): void {}
-
-/** Always throws, because the message is no job. */
-export function refuseStep(): never {
-  throw new NonRetryableError(
-    'waitFor() needs a job of this group: send it with submit(), and consume it with each()',
-  );
-}
 
 /** Who runs the handler. */
 export interface ContextOwner {
@@ -39,12 +31,8 @@ export interface AttemptListener {
 
 /** Most handlers never ask for the signal, so it is created on demand. */
 export class Context implements JobContext {
-  /** The attempt at a job replaces these. */
-  waitFor: JobContext['waitFor'] = refuseStep;
+  /** The attempt at a job replaces it. */
   results: JobContext['results'] = NONE;
-  errors: JobContext['errors'] = NONE;
-  step = 0;
-  state: unknown;
   readonly #owner: ContextOwner | undefined;
   #controller: AbortController | undefined;
   #onProgress: ((value: unknown) => void) | undefined;

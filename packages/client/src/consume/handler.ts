@@ -1,7 +1,6 @@
 // The types around a worker's handler.
 
 import type { QueenError } from '../errors.ts';
-import type { Child, ChildError, StepEnd, WaitForOptions } from '../features/jobs/step.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import type { WorkerEvents } from './events.ts';
 import type { ConsumedMessage, Message } from './message.ts';
@@ -21,22 +20,8 @@ export interface JobContext extends HandlerContext {
    * In any handler, awaiting it lets a loop that computes keep its lease and see its `signal`.
    */
   readonly progress: (value: unknown) => PromiseLike<void>;
-  /** The results of the previous step's children, or in step 0 of the job's `dependsOn`. They keep that order, with null for a job that had none. */
+  /** The results of the job's `dependsOn`, in that order, with null for a job that had none. */
   readonly results: readonly unknown[];
-  /** Which step of its job this is, from 0. */
-  readonly step: number;
-  /** The `state` that the previous step has passed to `waitFor()`. */
-  readonly state: unknown;
-  /** After `onFailure: 'continue'`, one for each result: null, or how that child has ended. Otherwise empty. */
-  readonly errors: readonly (ChildError | null)[];
-  /**
-   * Return this to end the step. The job then waits for up to 1,000 children, without a lease and in its place in
-   * its partition. The handler is called again with the next `step` and their `results`. It needs `each()`.
-   *
-   * @example
-   * if (step === 0) return waitFor(pages.map((page) => ({ queue: 'pages', partition: page.id, payload: page })));
-   */
-  readonly waitFor: (children: readonly Child[], options?: WaitForOptions) => StepEnd;
 }
 
 /** Handles a message, or a list of them. Returning completes them; throwing fails them. */

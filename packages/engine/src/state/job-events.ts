@@ -97,10 +97,8 @@ export interface JobEvents {
   hasSteps(letter: ReplayedLetter, queue: QueueState, partition: string): boolean;
   /** A dead letter's copy is now the newest message of a partition. */
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
-  /** Whether an open job has the key of the caller's job `id`, or a child of that job is lost. */
+  /** Whether an open job has the key of the caller's job `id`, or that job must not be retried. */
   cannotRunAgain(id: string): boolean;
-  /** A group has stopped at a held offset. */
-  reached(at: GroupAt, offset: number): void;
   /** The first offset of a range whose open job has ended a step, or else the end of a search for `countMax` of them. */
   unsteppedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number;
   /** Whether only skipped offsets have created and moved a cursor. */

@@ -295,7 +295,7 @@ export const IN_ORDER: Consumption = {
   drainTimedOutUs: undefined,
 };
 
-/** After this many resumed partitions, another one has a turn, so that endless pipelines starve nobody. */
+/** After this many resumed partitions, another one has a turn, so that endless jobs starve nobody. */
 export const RESUMED_STREAK_MAX = 16;
 
 /** One group of one queue. */
@@ -319,7 +319,7 @@ export class GroupState {
   walkFrom = 0;
   /** The ready partitions that a pop has taken out of the ring, because their next message is in a segment. */
   cold: ColdSweep | undefined = undefined;
-  /** The ready partitions that go first, because a pipeline goes on there. Only the leader has any. */
+  /** The ready partitions that go first, because a suspended job goes on there. Only the leader has any. */
   resumed: ReadyRing | undefined = undefined;
   /** How many of those have had a turn since another partition has. */
   resumedStreak = 0;
@@ -470,7 +470,7 @@ export class GroupState {
     this.notifyWatches();
   }
 
-  /** Call it after {@link offer}, for a partition whose pipeline goes on. Few pipelines are then open at once. */
+  /** Call it after {@link offer}, for a partition whose suspended job goes on. Few such jobs are then open at once. */
   offerFirst(ordinal: number): void {
     if (this.seat?.isActive) this.seat.offerFirst(ordinal);
     else if (this.isRegistered) (this.resumed ??= new ReadyRing()).push(ordinal);

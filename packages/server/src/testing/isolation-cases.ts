@@ -334,13 +334,6 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   completeJob: [
     ({ running: { leaseId } }) => ['POST', '/jobs/running/complete', { leaseId, result: 1 }],
   ],
-  submitJobChildren: [
-    ({ running: { leaseId } }) => [
-      'POST',
-      '/jobs/running/children',
-      { leaseId, children: [{ ...JOB, partition: 'child' }] },
-    ],
-  ],
   writeJobSteps: [
     ({ running: { leaseId } }) => [
       'POST',

@@ -1,11 +1,10 @@
 // A worker's attempt at a job. A short one needs no request: its progress and result travel in the ack.
 // A longer one reports its progress, and waits for a cancellation.
 
-import { ackItem } from '../../consume/acks.ts';
 import type { Claim, Claims } from '../../consume/claims.ts';
 import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/failure.ts';
 import type { GroupPauses } from '../../consume/group-pauses.ts';
-import { Context, refuseStep } from '../../consume/handler-context.ts';
+import { Context } from '../../consume/handler-context.ts';
 import { mayStillAck } from '../../consume/message-acks.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
 import type { Message } from '../../consume/message.ts';
@@ -18,7 +17,6 @@ import type { Jobs } from './jobs.ts';
 import { NO_RESULT, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled, JOBS_MAX } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
-import { StepEnd } from './step.ts';
 import type { Waiter } from './subscription.ts';
 import { isLongResult, memberOf, refusedResult } from './values.ts';
 
@@ -37,19 +35,10 @@ const FRESH_MS = 250;
 
 export const RETRY_MS = 1000;
 
-/** These refusals of children last until there is room or an operator acts, and each attempt repeats the step. */
-export const NO_ROOM = new Set([
-  'state_full',
-  'quota_exceeded',
-  'storage_quota_exceeded',
-  'feature_gated',
-]);
-export const NO_ROOM_RETRY_MS = 10_000;
-
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
 export const CANCELLED = Symbol('cancelled');
 
-/** What it resolves with when the job waits for children or for a step. The broker has taken its message back. */
+/** What it resolves with when the job waits for a step. The broker has taken its message back. */
 export const SUSPENDED = Symbol('suspended');
 
 type ResultPage = ResponseOf<'GET /api/v1/jobs/:jobId/results'>;
@@ -95,7 +84,6 @@ export class Attempt {
   #cancelTick: (() => void) | undefined;
   #endWait: (() => void) | undefined;
   #endInterrupt: (() => void) | undefined;
-  #stepEnd: StepEnd | undefined;
 
   constructor(host: AttemptHost, id: string, span: Span, context: Context) {
     this.#host = host;
@@ -120,10 +108,7 @@ export class Attempt {
     if (this.#claim.loss !== undefined) throw GIVE_BACK;
     // Assigned directly, the function would keep all messages of its pop alive (ADR 0021).
     const progress = (value: unknown): void => void (this.#progress = memberOf('progress', value));
-    const waitFor: Context['waitFor'] = (children, options) =>
-      (this.#stepEnd = new StepEnd(this.#host.connection, children, options));
     Context.attach(this.#context, this, progress);
-    this.#context.waitFor = waitFor;
     this.#claim.runningJob = this.#message;
     runningJobs.set(this.#message, this.#host.claims);
     let result: unknown;
@@ -147,7 +132,6 @@ export class Attempt {
     }
     if (result === SUSPENDED) return result;
     if (this.#isCancelled) return CANCELLED;
-    if (this.#stepEnd !== undefined) return this.#endStep(result);
     const storing = this.complete(result);
     if (storing !== undefined) await storing;
     return this.#isCancelled ? CANCELLED : result;
@@ -195,7 +179,9 @@ export class Attempt {
     this.#isCancelled = known.ids?.has(this.#id) === true && !isPlain;
     if (this.#host.settings.replaysSteps) return;
     const { headers, jobStep } = this.#message;
-    if (!this.#isCancelled && jobStep !== undefined) return this.#loadResults();
+    // This handler would run the job from its start again.
+    if (!this.#isCancelled && jobStep !== undefined)
+      throw new QueenError('bad_request', 'the job has stored steps: run it with task()');
     if (this.#isCancelled || headers?.[DEPENDENCIES_HEADER] === undefined) return;
     // Once another group has ended the job, its message has no mark. Only the broker can have written these headers.
     if (!isPlain || headers[LINK_HEADER] === undefined) await this.#loadResults();
@@ -204,26 +190,20 @@ export class Attempt {
   async #loadResults(): Promise<void> {
     const { jobRoutes } = this.#host;
     try {
-      const { jobStep } = this.#message;
       const results: unknown[] = [];
-      const errors: Context['errors'][number][] = [];
       for (let next: number | undefined = 0; next !== undefined;) {
         const page: ResultPage = await jobRoutes.call('GET /api/v1/jobs/:jobId/results', {
           params: { jobId: this.#id },
-          query: { from: next, step: jobStep },
+          query: { from: next },
         });
         results.push(...page.results);
-        errors.push(...(page.errors ?? []));
-        this.#context.state = page.stepState;
         ({ next } = page);
       }
-      Object.assign(this.#context, { results, errors, step: jobStep ?? 0 });
+      this.#context.results = results;
     } catch (error) {
       // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
       const isGone = (error as QueenError).code === 'job_not_found';
       if (!isGone || (this.#isJob && isOpen((await jobRoutes.read(this.#id))?.state))) throw error;
-      // A later step must not run as the first one.
-      this.#isCancelled = this.#message.jobStep !== undefined;
     }
   }
 
@@ -233,17 +213,14 @@ export class Attempt {
   }
 
   /** Resolves with the job's state, or with undefined if the claim does not hold the job. */
-  async #report(
-    route: 'progress' | 'complete' | 'children',
-    members: string,
-  ): Promise<JobState | undefined> {
+  async #report(route: 'progress' | 'complete', members: string): Promise<JobState | undefined> {
     await this.#claim.renewing;
     const { token } = this.#claim;
     const body = `{"leaseId":${JSON.stringify(token ?? null)}${members}}`;
     try {
       const path = api`/jobs/${this.#id}/${route}`;
       const sent = await this.#host.jobRoutes.post<JobStatus>(path, body);
-      return route === 'children' ? 'waiting' : sent.state;
+      return sent.state;
     } catch (error) {
       if ((error as QueenError).code !== 'job_not_held') throw error;
       // A renewal replaces a receipt.
@@ -355,46 +332,6 @@ export class Attempt {
     return undefined;
   }
 
-  /** Stores the children in place of the ack. The broker takes a repeat under the same lease for the same step. */
-  async #endStep(result: unknown): Promise<typeof SUSPENDED | typeof CANCELLED> {
-    const { connection, claims, jobRoutes } = this.#host;
-    const claim = this.#claim;
-    if (!(result instanceof StepEnd))
-      throw new NonRetryableError('the handler has called waitFor(), and must return its result');
-    if (claim.settling !== undefined) await claim.settling;
-    if (this.#isAcked || claim.isReleased)
-      throw new NonRetryableError('waitFor() takes the place of the ack: do not ack the message');
-    const startMs = connection.http.now();
-    const shouldRetry = (): boolean =>
-      !this.#host.isStopping && mayStillAck(claim, connection.http.now() - startMs);
-    const store = async (): Promise<JobState | undefined> => {
-      if (!this.#isJob) refuseStep();
-      return this.#report('children', this.#progress + result.members);
-    };
-    // The step ends the lease, so the acks of earlier messages go first.
-    const send = async (): Promise<JobState | undefined> => {
-      await claim.holder!.whenAcked();
-      return repeatPersistently(connection.http, store, { retryMs: RETRY_MS, shouldRetry });
-    };
-    try {
-      const item = { ...ackItem(this.#message, 'retry', undefined), leaseId: claim.token };
-      if (await claims.settle([item], send, (state) => state !== undefined)) {
-        claim.isReleased = claim.isReleaseConfirmed = true;
-        return SUSPENDED;
-      }
-      if ((await jobRoutes.read(this.#id))?.state === 'cancelled') return CANCELLED;
-    } catch (cause) {
-      if (!(cause instanceof QueenError)) throw cause;
-      const text = "the job's children were not stored";
-      if (cause.retryable || !cause.outcomeKnown) this.#retryLater(text, cause);
-      if (NO_ROOM.has(cause.code)) this.#retryLater(text, cause, NO_ROOM_RETRY_MS);
-      const isFinal = [400, 404, 413].includes(cause.status ?? 0);
-      throw new (isFinal ? NonRetryableError : Error)(text, { cause });
-    }
-    claim.lose(leaseLost('the broker rejected the children of a job'));
-    throw GIVE_BACK;
-  }
-
   async #storeApart(members: string): Promise<void> {
     const { http } = this.#host.connection;
     const startMs = http.now();
@@ -422,9 +359,9 @@ export class Attempt {
   }
 
   /** An outage must not use up the retries of a job. */
-  #retryLater(text: string, cause: unknown, delayMs = RETRY_MS): never {
+  #retryLater(text: string, cause: unknown): never {
     this.#log('error', text, cause);
-    throw new RetryLaterError(delayMs, text, { cause });
+    throw new RetryLaterError(RETRY_MS, text, { cause });
   }
 
   #log(level: 'warn' | 'error', text: string, cause: unknown): void {

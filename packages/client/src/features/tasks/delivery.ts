@@ -18,7 +18,7 @@ import type { Connection } from '../../core/connection.ts';
 import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
-import { NO_ROOM, NO_ROOM_RETRY_MS, RETRY_MS } from '../jobs/attempt.ts';
+import { RETRY_MS } from '../jobs/attempt.ts';
 import type { Attempt } from '../jobs/attempt.ts';
 import type { StepsRequest, StepsResponse } from '../jobs/jobs.ts';
 import type { Policy } from './definition.ts';
@@ -29,8 +29,19 @@ import { prepareQueue } from './queues.ts';
 const CALL_ENTRY = '{"kind":"call"';
 const RUN_ENTRY = '{"kind":"run"';
 
+/** These refusals last until there is room or an operator acts. */
+const NO_ROOM = new Set([
+  'state_full',
+  'quota_exceeded',
+  'storage_quota_exceeded',
+  'feature_gated',
+  'storage_full',
+  'maintenance',
+]);
+const NO_ROOM_RETRY_MS = 10_000;
+
 function isFull({ code }: QueenError): boolean {
-  return NO_ROOM.has(code) || code === 'storage_full' || code === 'maintenance';
+  return NO_ROOM.has(code);
 }
 
 /** One delivery of a message on the queue of a task. */

@@ -44,7 +44,7 @@ export class CatchUp {
     if (!isHeldJob(job)) return applySweeps(context, job);
     this.#seen.add(job.serial);
     if (hasLostQueue(state, job)) endJob(context, job, ...JOB_ENDS.queueDeleted);
-    else if (this.#left > 0 && !hasFlag(job, JOB_FLAG.TOLERANT)) this.#followDependencies(job);
+    else if (this.#left > 0 && !hasFlag(job, JOB_FLAG.FOLLOW_UP)) this.#followDependencies(job);
     return state.feature(Jobs).get(job.serial)!;
   }
 

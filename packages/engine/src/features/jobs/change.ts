@@ -8,7 +8,7 @@ import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
 import { cancelJob, endLeases, requestCancellation } from './cancellation/cancel.ts';
 import { CatchUp } from './catch-up.ts';
-import { giveUp } from './pipelines/abort.ts';
+import { giveUp } from './children/abort.ts';
 import { groupsAt } from './places.ts';
 import {
   JOB_FLAG,

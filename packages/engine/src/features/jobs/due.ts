@@ -16,15 +16,13 @@ import {
   tellWaiter,
   unlinkDependencies,
 } from './dependencies/links.ts';
-import { stepRepair, stepRetry } from './dependencies/repair.ts';
+import { stepRepair } from './dependencies/repair.ts';
 import { requestCancellation } from './cancellation/cancel.ts';
 import { wakeJob } from './history/append.ts';
 import { reviewEventId } from './history/events.ts';
 import { reviewKeptChildren } from './finished.ts';
-import { stepAbort } from './pipelines/abort.ts';
-import { advanceParent } from './pipelines/advance.ts';
-import { stepCopyResults } from './pipelines/copied-results.ts';
-import { stepResume } from './pipelines/suspension.ts';
+import { stepAbort } from './children/abort.ts';
+import { stepResume } from './suspension/resume.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
 import { isAwaited, isYetToBePassed, rowNamed } from './places.ts';
@@ -52,6 +50,7 @@ import {
   setSide,
   storeJob,
 } from './records/write.ts';
+import { failPipeline, stepChildRetry } from '../../migrations/pipelines/index.ts';
 
 /** When a record that is still needed, or that is set aside, is checked again, at the earliest. */
 const RECHECK_US = 60_000_000;
@@ -135,14 +134,14 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.UNBLOCK) stepUnblock(context, row.key);
   else if (kind === SIDE.CURSORS) stepCursors(context, row);
   else if (kind === SIDE.PROVISIONAL) reviewProvisional(context, row);
-  else if (kind === SIDE.RETRY_DELAY || kind === SIDE.MERGED) setSide(context, row.key);
+  else if (kind === SIDE.RETRY_DELAY || kind === SIDE.MERGED || kind === SIDE.RESULTS)
+    setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else if (kind === SIDE.EVENT) reviewEventId(context, row);
   else if (kind === SIDE.KEEPER) reviewKeptChildren(context, tenant, row);
-  else if (kind === SIDE.RESULTS) stepCopyResults(context, row);
   else if (kind === SIDE.RESUME) stepResume(context, row.key);
   else if (kind === SIDE.ABORT) stepAbort(context, row);
-  else if (kind === SIDE.RETRY) stepRetry(context, tenant, row);
+  else if (kind === SIDE.RETRY) stepChildRetry(context, tenant, row);
   else if (kind === SIDE.REPAIR) stepRepair(context, tenant, row);
   else {
     const linked = context.state.feature(Jobs).get(lastNumber(row.value));
@@ -159,7 +158,7 @@ function planRecord(context: PlanContext, job: Job): void {
     case 'held':
       return releaseInOrder(context, job);
     case 'suspended':
-      return isDurable(job) ? wakeJob(context, job) : advanceParent(context, job);
+      return isDurable(job) ? wakeJob(context, job) : failPipeline(context, job);
     case 'acked':
       return giveUpResult(context, job);
     case 'finished':

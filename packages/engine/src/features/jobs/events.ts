@@ -31,13 +31,11 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from './cancellation/skipped-places.ts';
 import { isKeyTaken } from './catch-up.ts';
-import { hasLostChild } from './dependencies/lost-children.ts';
 import { marksOf, startJobs } from './deliveries.ts';
 import { retried } from './history/append.ts';
 import { isAwaitedByCaller } from './history/child-ends.ts';
-import { BatchLimits } from './pipelines/batch-limits.ts';
-import { moveWaiting } from './pipelines/move-waiting.ts';
-import { wakeFailingParent } from './pipelines/suspension.ts';
+import { BatchLimits } from './suspension/batch-limits.ts';
+import { moveWaiting } from './suspension/move-waiting.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
   clearProvisional,
@@ -120,12 +118,9 @@ export class JobTracker implements JobEvents {
       return undefined;
     const at = { group, row: this.#state.partitions.numbers.get(effect.partition) };
     const updateRecords = this.#observeGroup(at, effect);
-    const isUnblocking = this.#hasCancelled(at.row) || isProvisional(this.#state, at);
-    if (!isUnblocking && !this.#state.skips.hasHeld(at.row)) return updateRecords;
+    if (!this.#hasCancelled(at.row) && !isProvisional(this.#state, at)) return updateRecords;
     return () => {
       updateRecords?.();
-      wakeFailingParent(this.#context, at);
-      if (!isUnblocking) return;
       clearProvisional(this.#context, at);
       unblockNextLater(this.#context, at);
       // The lease of a cancelled job may now end sooner.
@@ -284,7 +279,6 @@ export class JobTracker implements JobEvents {
       if (next < heldTo) unblockGroup(this.#context, at, next);
     }
     if (this.#hasCancelled(at.row)) unblockNextLater(this.#context, at);
-    wakeFailingParent(this.#context, at);
     return result;
   }
 
@@ -481,16 +475,13 @@ export class JobTracker implements JobEvents {
     const name = queue.isReader || queue.isHidden ? undefined : queue.name;
     const listing =
       (name ?? job.queue) === job.queue ? 0 : this.#jobs.lists.listingFlag(job.tenant);
-    const retrying = hasFlag(job, JOB_FLAG.CHILD_FAILED)
-      ? JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING
-      : 0;
     // This frees the key if its holder is about to end.
     isKeyTaken(this.#context, job);
     updateJob(this.#context, job, {
       ...(job.state === 'failed' && retried(this.#context, job)),
       ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
-      flags: (job.flags & ~JOB_FLAG.REPAIRS) | listing | JOB_FLAG.REPLAYED | retrying,
+      flags: job.flags | listing | JOB_FLAG.REPLAYED,
       places: [place],
       letter: 0,
       error: undefined,
@@ -502,15 +493,7 @@ export class JobTracker implements JobEvents {
   cannotRunAgain(id: string): boolean {
     const context = this.#context;
     const job = this.#jobs.find(context.scope.tenant, id);
-    if (job === undefined) return false;
-    const isLost = hasFlag(job, JOB_FLAG.COMPENSATED) || hasLostChild(context.state, job);
-    return isLost || isKeyTaken(context, job);
-  }
-
-  /** A job can become a dead letter only when its group has reached it, so it is due again now. */
-  reached({ row }: GroupAt, offset: number): void {
-    const job = this.#jobs.at(placeAt(this.#state, row, offset))!;
-    if (hasFlag(job, JOB_FLAG.CHILD_FAILED)) storeJob(this.#context, job, job);
+    return job !== undefined && (hasFlag(job, JOB_FLAG.COMPENSATED) || isKeyTaken(context, job));
   }
 
   unsteppedEnd(at: GroupAt, from: number, toExclusive: number, countMax: number): number {
@@ -547,9 +530,6 @@ export class JobTracker implements JobEvents {
       from: placeAt(state, row, from),
       toExclusive: state.partitions.logStart.get(row),
     });
-    if (state.skips.hasHeld(row))
-      for (const group of state.queueOf(row)!.groups)
-        wakeFailingParent(this.#context, { group, row });
     if (!this.#hasCancelled(row)) return;
     for (const group of state.queueOf(row)!.groups) unblockNextLater(this.#context, { group, row });
   }

@@ -15,7 +15,6 @@ import { planRetryJob } from './dependencies/repair.ts';
 import { planCalls } from './history/calls.ts';
 import { planEvent } from './history/events.ts';
 import { planWrites } from './history/write.ts';
-import { planStep } from './pipelines/step.ts';
 import { JOB_UPKEEP } from './due.ts';
 import { KEEP_FINISHED, PAGE_EXPIRY, planRemoveJobs } from './finished.ts';
 import { pageCountOf, pagesOf } from './records/checkpoint.ts';
@@ -23,13 +22,14 @@ import { WIDE, lastNumber } from './records/keys.ts';
 import { applyRun } from './records/plain.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
 import { Jobs } from './records/state.ts';
+import { FAIL_PIPELINES, PIPELINE_REFUSAL } from '../../migrations/pipelines/index.ts';
 
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {
   commands: {
     jobs(context, command) {
       if (command.calls) return planCalls(context, command, command.calls);
-      return command.step ? planStep(context, command, command.step) : planJobs(context, command);
+      return 'step' in command ? PIPELINE_REFUSAL : planJobs(context, command);
     },
     jobHistories: planWrites,
     jobEvent: planEvent,
@@ -90,7 +90,7 @@ export const JOBS: EngineFeature = {
     return rowBytes + side.usedBytes + archive.pages.usedBytes;
   },
   entryEnded: (state) => state.feature(Jobs).compact(),
-  background: [...JOB_UPKEEP, KEEP_FINISHED, ARCHIVE_PASSES, PAGE_EXPIRY],
+  background: [FAIL_PIPELINES, ...JOB_UPKEEP, KEEP_FINISHED, ARCHIVE_PASSES, PAGE_EXPIRY],
   data: {
     stateBytes: (state, tenant) => state.feature(Jobs).bytesByTenant.get(tenant),
     otherBytes: (state, tenant) => state.feature(Jobs).loggedBytes.get(tenant),

@@ -15,7 +15,6 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { retried } from './history/append.ts';
 import { placeAt } from './places.ts';
-import { hasFailedWithOther } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { storeJob, updateJob } from './records/write.ts';
@@ -37,8 +36,6 @@ export function reopenFailed(
     if (jobs.stateOf(found.serial) === 'removed') unarchiveSkipped(context, found);
     if (jobs.stateOf(found.serial) !== 'failed') continue;
     const job = jobs.get(found.serial)!;
-    // Only a retry runs its children again, and its next step must not run without them.
-    if (hasFailedWithOther(job)) continue;
     const runner = state.groups.get(job.runner);
     const isOwn = runner === undefined ? job.group === group.name : runner === group;
     if (

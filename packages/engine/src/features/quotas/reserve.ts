@@ -126,7 +126,7 @@ export class Reserve {
 
   /**
    * First steps stop at half of the room, second steps at two thirds, and so on. Otherwise they would fill it with
-   * pipelines that all need more room to end. The first step in its part may be larger than that part.
+   * parents that all need more room to end. The first step in its part may be larger than that part.
    */
   #admitsRank(
     { scope: { tenant } }: PlanContext,

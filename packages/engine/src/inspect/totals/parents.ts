@@ -100,7 +100,7 @@ function goneOnUs(
   return job.error === undefined ? job.updatedUs : job.history!.wakeMs * 1000 || undefined;
 }
 
-/** The lag of such a queue leaves out all waits. Elsewhere that of a pipeline counts, and a second figure leaves it out. */
+/** The lag of such a queue leaves out all waits. Elsewhere that of a suspended job counts, and a second figure leaves it out. */
 export function hasDurableJobs(
   { state }: EngineView,
   { queue }: Pick<GroupState, 'queue'>,

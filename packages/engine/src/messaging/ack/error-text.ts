@@ -9,6 +9,9 @@ import type { State } from '../../state/state.ts';
 /** The line that separates the message of an error from its stack (wire contract §3.1). */
 const STACK_MARK = '\n--- stack ---\n';
 
+/** The line between an error and the data that the broker has attached to it. */
+export const ATTACHMENT_MARK = '\n--- data ---\n';
+
 const NOT_STORED = '(not stored: the queue is encrypted, and the leader had no key)';
 const UNREADABLE = '(encrypted with a key that this node lacks)';
 

@@ -42,6 +42,8 @@ export interface DeadLetter {
   readonly offset: number;
   readonly retryCount: number;
   readonly error: string;
+  /** Stored in place of `error`, whole. The caller seals it. */
+  readonly storedError?: string;
   /** The encoded delivery history from pop mode, stored after the error text. */
   readonly details?: Uint8Array;
 }
@@ -56,7 +58,8 @@ export function fileDeadLetter(context: PlanContext, letter: DeadLetter): void {
   // A block has no priorities, so this is the one with which the message was delivered.
   const priority = state.feature(Priorities).from(letter.partition, letter.offset);
   if (priority > 0) payload.raw(Uint8Array.of(PRIORITY_MARK, priority));
-  payload.raw(encodeUtf8(storedError(state, queue, letter.error, ERROR_BYTES_MAX)));
+  const error = letter.storedError ?? storedError(state, queue, letter.error, ERROR_BYTES_MAX);
+  payload.raw(encodeUtf8(error));
   if (letter.details !== undefined) {
     payload.u8(DETAILS_MARK);
     payload.raw(letter.details);

@@ -130,6 +130,5 @@ export function stopAtHeld(context: PlanContext, at: GroupAt, offset: number): b
     const moved = at.group.conflation ? movedTo(cursor, Math.max(cursor.next, offset)) : cursor;
     context.emit({ ...moved, ...NO_ATTEMPT, retryCount: 0, retries });
   }
-  context.jobs.reached(at, offset);
   return true;
 }

@@ -110,7 +110,7 @@ function claimOrdered(
   let visibleTo = visibleEnd(state, target.queue, { row, from: start });
   if (visibleTo < 0) return 'window';
   if (start >= visibleTo) return 'delayed';
-  // Conflation does not skip a pipeline that has started.
+  // Conflation does not skip a job that has steps.
   if (hasJobs && group.conflation && jobs.unsteppedEnd(target, start, start + 1, 1) === start)
     visibleTo = start + 1;
   const stopAt = group.conflation ? skips.nextHeld(target, start) : start;

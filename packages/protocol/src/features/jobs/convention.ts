@@ -31,8 +31,6 @@ export const JOB_LIMITS = {
   resultBytes: 56 * 1024,
   heldBytes: 1024 * 1024,
   progressBytes: 1024,
-  /** What one step of a pipeline passes to the next. */
-  stepStateBytes: 56 * 1024,
   /** Most ancestors of a job. */
   depth: 64,
   /** Most messages in one pop of a queue with jobs, because each may change a record. */

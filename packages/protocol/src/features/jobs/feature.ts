@@ -38,25 +38,14 @@ export interface JobItem extends SentMessage {
   readonly sealing: Sealing;
 }
 
-/** The end of a step: job `id` is given back, and waits for its children. `state` and `progress` are JSON. */
-export interface JobStep extends JobHolder {
-  readonly id: string;
-  readonly state: string | undefined;
-  readonly progress: string | undefined;
-  /** Whether the next step also runs if a child does not complete. */
-  readonly continues: boolean;
-}
-
-/** Submits jobs in order: each by itself, or in a transaction or a step all or none. */
+/** Submits jobs in order: each by itself, or in a transaction or a call all or none. */
 export interface JobsCommand {
   readonly kind: 'jobs';
   readonly items: readonly JobItem[];
   /** Has room for one id for each item. */
   readonly idBase: Id128;
   readonly producerSub: string | null;
-  /** Makes the items the children of a job. */
-  readonly step?: JobStep;
-  /** Makes them the children that the `call` entries of this write name, in their order. */
+  /** Makes the items the children that the `call` entries of this write name, in their order. */
   readonly calls?: HistoryWrite;
 }
 

@@ -27,11 +27,10 @@ import { priorityOf } from '../pools/priority.ts';
 import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
 import type { TimersContext } from '../timers/request.ts';
 import { JOB_LIFETIMES, JOB_LIMITS, isJobId } from './convention.ts';
-import type { JobItem, JobStep, JobsCommand } from './feature.ts';
+import type { JobItem, JobsCommand } from './feature.ts';
 import { JobPattern } from './pattern.ts';
 
 const BODY = new FieldNames(['jobs']);
-const STEP = new FieldNames(['children', 'state', 'onFailure', 'progress', 'leaseId', 'receipt']);
 const FIELDS = new FieldNames([
   'queue',
   'partition',
@@ -132,47 +131,6 @@ export function isOddlyNamed({ queue, partition }: JobItem): boolean {
   return (nameWarning('queue', queue) ?? nameWarning('partition', partition)) !== undefined;
 }
 
-/** Reads the body that ends a step. `holder` is its receipt or lease id. */
-export function parseStep(
-  body: Uint8Array,
-  context: TimersContext,
-  findings: Findings,
-): {
-  readonly command: JobsCommand;
-  readonly step: Omit<JobStep, 'id'>;
-  readonly holder: string;
-} {
-  const sent = SentObject.at(scanBody(body, bad), STEP);
-  const array = sent?.source('children');
-  if (sent === undefined || array === undefined || !isArrayAt(array))
-    throw bad('"children" must be an array: send {"children":[{"queue":"…","payload":…}]}');
-  const holder = sent.get('receipt') ?? sent.get('leaseId');
-  if (typeof holder !== 'string')
-    throw bad('send the "leaseId" or "receipt" of the job\'s message');
-  const onFailure = sent.get('onFailure') ?? 'fail';
-  if (onFailure !== 'fail' && onFailure !== 'continue')
-    throw bad('onFailure must be "fail" or "continue"');
-  const jsonIn = (name: 'state' | 'progress', bytesMax: number): string | undefined => {
-    const json = bytesIn(sent, name);
-    if (json === undefined || json.length <= bytesMax)
-      return json && decodeText(json, 0, json.length);
-    throw new BrokerError(
-      'payload_too_large',
-      `the ${name} of a step may have at most ${bytesMax} bytes as JSON: send a reference to the data`,
-    );
-  };
-  const step = {
-    state: jsonIn('state', JOB_LIMITS.stepStateBytes),
-    progress: jsonIn('progress', JOB_LIMITS.progressBytes),
-    continues: onFailure === 'continue',
-  };
-  return {
-    command: reviewed(readItems(array, context, 'children'), array, findings),
-    step,
-    holder,
-  };
-}
-
 function reviewed(command: JobsCommand, array: JsonSource, findings: Findings): JobsCommand {
   findings.needsReview = array.scanner.needsReview || command.items.some(isOddlyNamed);
   return command;
@@ -180,11 +138,7 @@ function reviewed(command: JobsCommand, array: JsonSource, findings: Findings): 
 
 /** Reads an array of jobs. */
 export function readJobs(array: JsonSource, context: TimersContext): JobsCommand {
-  return readItems(array, context, 'jobs');
-}
-
-function readItems(array: JsonSource, context: TimersContext, name: string): JobsCommand {
-  return readSources(elementsOf(array, JOB_LIMITS.perRequest), context, name);
+  return readSources(elementsOf(array, JOB_LIMITS.perRequest), context, 'jobs');
 }
 
 /** Reads jobs wherever they lie. `elements` is undefined if there are too many. */
@@ -211,7 +165,7 @@ export function readSources(
     if (sent === undefined) throw bad(`${name}[${items.length}] must be an object`);
     try {
       const item = readItem(sent, context);
-      // The follow-ups of other pipelines merge into a child only in the same partition.
+      // The follow-ups of other parents merge into a child only in the same partition.
       const isUnplaced = name === 'children' && !item.followUp && !textIn(sent, 'partition');
       items.push(isUnplaced ? { ...item, isUnplaced } : item);
     } catch (error) {

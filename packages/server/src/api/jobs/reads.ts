@@ -1,10 +1,9 @@
 // Waits for jobs, and reads the results that a job gets from others.
 
 import type { CancelSignal } from '@queen-ts/cluster';
-import { openJobError, openSecretBytes, readDependencies, readJobsById } from '@queen-ts/engine';
-import type { AwaitedJob, FoundJobs } from '@queen-ts/engine';
+import { openSecretBytes, readDependencies, readJobsById } from '@queen-ts/engine';
+import type { FoundJobs } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
-import type { PayloadOpener } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { verbatim } from '../../http/response/paced-json.ts';
@@ -70,37 +69,25 @@ export function requireReadGrant(
   ]);
 }
 
-/** The results of a job's dependencies, or of its children. */
+/** The results of a job's dependencies. */
 export async function showResults({
   edge,
   params: { jobId: id },
-  query: { from, step },
-}: Call<{ jobId: string }, Record<'from' | 'step', number | undefined>>): Promise<Rendered<never>> {
-  const { jobs, next, parent, showsState, continues } = await readState(
+  query: { from },
+}: Call<{ jobId: string }, { from: number | undefined }>): Promise<Rendered<never>> {
+  const { jobs, next } = await readState(
     edge,
-    (view) => readDependencies(view, id, from, step),
+    (view) => readDependencies(view, id, from),
     'leader',
   );
-  const { opener } = edge.encryption;
-  const errors = continues ? jobs.map((it) => errorOf(it, opener)) : undefined;
-  const carried =
-    parent && showsState ? openSecretBytes(parent, 'extra', opener)?.subarray(1, -1) : undefined;
   function* pieces(): Generator<string | Uint8Array> {
     yield '{"results":[';
-    for (const [i, { job, hasFailed }] of jobs.entries()) {
-      const result = hasFailed ? undefined : openSecretBytes(job!, 'result', opener);
+    for (const [i, job] of jobs.entries()) {
+      const result = openSecretBytes(job, 'result', edge.encryption.opener);
       if (i > 0) yield ',';
       yield result === undefined ? 'null' : partOf(result);
     }
-    yield ']';
-    if (carried?.length) yield* [',', partOf(carried)];
-    const rest = JSON.stringify({ errors, step: parent?.step, next }).slice(1);
-    yield rest === '}' ? rest : `,${rest}`;
+    yield next === undefined ? ']}' : `],"next":${next}}`;
   }
   return verbatim(pieces());
-}
-
-function errorOf({ id, job, hasFailed }: AwaitedJob, opener: PayloadOpener): object | null {
-  if (job === undefined) return { id, state: 'removed', error: 'it has no record any more' };
-  return hasFailed ? { id, state: job.state, ...openJobError(job, opener) } : null;
 }

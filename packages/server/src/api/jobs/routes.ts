@@ -24,7 +24,7 @@ import * as schemas from './schemas.ts';
 import { submitHandler } from './submit.ts';
 import { awaitSubscribed } from './subscribed.ts';
 import { watchJob } from './watch.ts';
-import { currentJob, report, retryJob, submitChildren } from './writes.ts';
+import { currentJob, report, retryJob } from './writes.ts';
 const READ = { role: 'read-only', openTo: 'clients' } as const;
 const WRITE = { role: 'read-write' } as const;
 const JOB_STORE_ERRORS = [
@@ -112,7 +112,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       state: parameter.mapped(parameter.filter(`One of ${JOB_STATES.join(', ')}.`), (sent) =>
         stateOf(sent, JOB_STATES),
       ),
-      parent: parameter.filter('Only the children of this job, from all its steps.'),
+      parent: parameter.filter('Only the children of this job.'),
       retrying: parameter.flag('Only the open jobs with a failed attempt.'),
       after: parameter.mapped(parameter.filter('The `next` of the previous page.'), (sent) => {
         if (sent === undefined || /^\d{1,16}$/.test(sent))
@@ -275,25 +275,23 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...READ,
     on: 'GET /api/v1/jobs/:jobId/results',
     id: 'getJobResults',
-    summary: "Reads the results of a job's dependencies, or of the children of its latest step.",
+    summary: "Reads the results of a job's dependencies.",
+    input: { unsupported: ['step'] },
     query: {
       from: parameter.digits(
         'Asks for a page of about 4 MiB, from this position on. Without it, the results may total 64 MiB.',
         4,
         '0, or the "next" of the previous page',
       ),
-      step: parameter.integer(
-        'The `jobStep` of the delivery. Without it, a job that has dependencies gets their results in every step.',
-      ),
     },
     responses: {
       200: returns(
         schemas.JobResults,
         { results: [RESULT] },
-        'In the order of `dependsOn` or `children`, with null where there is none.',
+        'In the order of `dependsOn`, with null where there is none.',
       ),
     },
-    errors: [...KEY_ERRORS, 'job_not_found', 'job_not_held', 'standby', 'too_large'],
+    errors: [...KEY_ERRORS, 'job_not_found', 'standby', 'too_large'],
     handle: showResults,
   }),
   route({
@@ -352,7 +350,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...WRITE,
     on: 'POST /api/v1/jobs/:jobId/retry',
     id: 'retryJob',
-    summary: 'Runs a failed job again, or the failed children of a parent.',
+    summary: 'Runs a failed job again.',
     query: { dependents: parameter.flag('Also opens the jobs again that have failed with it.') },
     responses: {
       200: returns(
@@ -405,29 +403,6 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     errors: REPORT_ERRORS,
     bodyBudget: 'ackBudget',
     handle: (call) => report(call, 'complete'),
-  }),
-  route({
-    ...WRITE,
-    on: 'POST /api/v1/jobs/:jobId/children',
-    id: 'submitJobChildren',
-    openTo: 'clients',
-    input: { createsNames: true, unsupported: ['expectedOffset'], reviewsBodyOnDemand: true },
-    summary: 'Ends a step of a job that the caller holds, which then waits for these children.',
-    description:
-      'It takes the place of the ack, and stores all children or none. When they have ended, the job is delivered again with `jobStep`.',
-    body: takesBytes(schemas.JobStepBody, {
-      one: { leaseId: LEASE_ID, children: [{ queue: 'pages', payload: { n: 1 } }] },
-    }),
-    responses: {
-      201: returns(
-        schemas.SubmittedChildren,
-        { children: [{ id: ID, created: true }] },
-        'A repeat under the same lease or receipt returns the same children.',
-      ),
-    },
-    errors: [...REPORT_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
-    bodyBudget: 'pushBudget',
-    handle: submitChildren,
   }),
   route({
     ...WRITE,

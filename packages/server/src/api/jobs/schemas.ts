@@ -97,17 +97,17 @@ export const JobDetail = z
     group: z.string().optional(),
     key: z.string().optional(),
     attempts: Count.describe(
-      'Its deliveries, without those that were given back or have ended a step.',
+      'Its deliveries, without those that were given back or were suspended.',
     ),
     submittedAt: Microseconds,
     updatedAt: Microseconds,
     startedAt: Microseconds.optional().describe(
-      'Its latest delivery, or for a pipeline that of its first step.',
+      'Its latest delivery, or for a job with steps its first.',
     ),
     finishedAt: Microseconds.optional(),
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),
-    waitingFor: z.enum(['delay', 'dependencies', 'children', 'step', 'result']).optional(),
+    waitingFor: z.enum(['delay', 'dependencies', 'step', 'result']).optional(),
     deadlineAt: Microseconds.optional().describe('When it is cancelled if it is still open.'),
     wakeAt: Microseconds.optional().describe('When its wait for a step ends at the latest.'),
     historyLength: Count.optional().describe('The number of entries in its history.'),
@@ -126,22 +126,16 @@ export const JobDetail = z
       .describe(
         'It is `running`, but its lease has expired, so the next pop may deliver it again.',
       ),
-    step: Count.optional().describe('How many steps it has ended by waiting for children.'),
-    children: z
-      .object({ total: Count, ...countsByState, leaseExpired: Count.optional() })
-      .optional()
-      .describe('The children of its latest step. One whose record is gone is in no state.'),
     parent: z.string().optional().describe('The job that has submitted it as a child.'),
-    parentStep: Count.optional().describe('The step of the parent that has submitted it.'),
     failedWith: z
-      .enum(['dependency', 'child'])
+      .enum(['dependency'])
       .optional()
       .describe('It has failed only because such a job did not complete.'),
     hasDependents: z
       .boolean()
       .optional()
       .describe(
-        'It has failed, and a dependent job or a parent has failed with it or is still open.',
+        'It has failed, and a job that has waited for it has failed with it or is still open.',
       ),
     resultLost: z
       .boolean()
@@ -218,19 +212,6 @@ export const JobProgressBody = z.object({
 
 export const JobCompletionBody = JobProgressBody.extend(jobReport);
 
-export const JobStepBody = JobProgressBody.extend({
-  children: z.array(JobSubmission).max(JOB_LIMITS.perRequest),
-  state: z.unknown().optional().describe('Any JSON value of at most 56 KiB, for the next step.'),
-  onFailure: z
-    .enum(['fail', 'continue'])
-    .nullish()
-    .describe(
-      'With `continue`, the next step gets the errors of failed children. Default: `fail`.',
-    ),
-});
-
-export const SubmittedChildren = z.object({ children: z.array(SubmittedJob) });
-
 export const ChangedJob = z.object({ state: State });
 
 export const CancelledJob = z.object({ cancelled: z.boolean(), job: JobDetail });
@@ -244,23 +225,6 @@ export const RemovedJobs = z.object({
 
 export const JobResults = z.object({
   results: z.array(z.unknown()),
-  stepState: z.unknown().optional().describe('The `state` of the previous step.'),
-  errors: z
-    .array(
-      z
-        .object({
-          id: z.string(),
-          state: State,
-          error: z.string().optional(),
-          errorStack: z.string().optional(),
-        })
-        .nullable(),
-    )
-    .optional()
-    .describe(
-      'After `onFailure: "continue"`: one for each result, and null for a completed child.',
-    ),
-  step: Count.optional().describe('The step that gets these results; absent for step 0.'),
   next: Count.optional().describe('The `from` of the next page; absent on the last.'),
 });
 

@@ -48,11 +48,7 @@ export function parseSubmit<T>(
 }
 
 /** Resolves with the JSON array of the results. */
-export async function storeJobs(
-  edge: HotEdge,
-  write: Write,
-  command: JobsCommand,
-): Promise<string> {
+async function storeJobs(edge: HotEdge, write: Write, command: JobsCommand): Promise<string> {
   const options = requestOptions(edge, { ...write, timeoutMs: edge.config.statementTimeoutMs });
   const outcome = await edge.encryption.submit(command, options);
   if (outcome.kind === 'refused') throw refusal(outcome);

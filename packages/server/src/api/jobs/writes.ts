@@ -1,8 +1,8 @@
-// Ends the steps of jobs, retries and completes them, and takes their progress.
+// Retries and completes jobs, and takes their progress.
 
 import { parseUuid } from '@queen-ts/base';
 import { readJob } from '@queen-ts/engine';
-import { BrokerError, parseReport, parseStep, ZERO_ID } from '@queen-ts/protocol';
+import { BrokerError, parseReport, ZERO_ID } from '@queen-ts/protocol';
 import type { JobHolder } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
@@ -14,20 +14,6 @@ import { readState, submitCommand } from '../control.ts';
 import { submitReplay } from '../dead-letters/dead-letters.ts';
 import { jobJson } from './render.ts';
 import type { ChangedJob, RetriedJob } from './schemas.ts';
-import { parseSubmit, storeJobs } from './submit.ts';
-
-/** Ends a step of a job with its children. */
-export async function submitChildren({
-  edge,
-  exchange,
-  write,
-  params: { jobId: id },
-  body,
-}: Call<{ jobId: string }, unknown, Uint8Array>): Promise<Rendered<never>> {
-  const { command, step, holder } = parseSubmit(edge, exchange, body, parseStep);
-  const own = { ...command, step: { ...step, ...(await openHolder(edge, holder)), id } };
-  return verbatim(`{"children":${await storeJobs(edge, write, own)}}`);
-}
 
 /** Only the group that failed gets the message again. */
 export async function retryJob({

@@ -25,7 +25,6 @@ import {
   isCancelledJob,
   isFinished,
   isNamed,
-  isPipeline,
   mayRunAgain,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -33,6 +32,7 @@ import { Jobs } from '../records/state.ts';
 import { setSide } from '../records/write.ts';
 import type { ArchivedJob } from './page.ts';
 import { archivedExpiryUs, writePage } from './pages.ts';
+import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 /** The jobs of a full page, and how long fewer wait for one. */
 const PAGES = { jobsMax: 256, waitUs: 600_000_000 };

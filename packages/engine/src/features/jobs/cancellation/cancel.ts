@@ -69,7 +69,7 @@ function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): 
   const cursorRow = cursors.find(at.row, at.group.number);
   if (cursorRow === 0) return;
   // A later lease only spans the job's offset. A conflated lease may start a microsecond after its delivery.
-  // A pipeline has the start of its first step.
+  // A job with steps has the start of its first step.
   const holdsJob =
     isInLease(state, cursorRow, offset) &&
     cursors.deliveries.leasedUs.get(cursorRow) <=

@@ -1,30 +1,20 @@
 // The finished children that their parent still needs.
 
-import { JOB_FLAG, hasFlag, isDurable, isOpenState } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isOpenState } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import type { Jobs } from '../records/state.ts';
+import { keepsChild } from '../../../migrations/pipelines/index.ts';
 
-/**
- * Whether a job is a completed child whose parent may still read its result, or another ended one that its parent may call
- * again. The records tell, so an archived child needs no link.
- */
+/** Whether an ended child is one that its parent may call again. The records tell, so an archived child needs no link. */
 export function isKeptForParent(jobs: Jobs, child: Job): boolean {
   const isCalled = hasFlag(child, JOB_FLAG.CALLED);
   const mayBeKept = !isOpenState(child.state) && isCalled !== (child.state === 'completed');
   const job = mayBeKept ? jobs.get(child.parent) : undefined;
-  if (job === undefined) return false;
-  return isCalled ? mayGoOn(job) : job.step === child.parentStep + 1 && needsChildren(job);
+  return job !== undefined && (isCalled ? mayGoOn(job) : keepsChild(job, child));
 }
 
 /** Whether a job is open, or has failed and can be retried: by its dead letter, or by the job that has called it. */
 export function mayGoOn(job: Job): boolean {
   const canRetry = job.letter !== 0 || hasFlag(job, JOB_FLAG.CALLED);
   return isOpenState(job.state) || (job.state === 'failed' && canRetry);
-}
-
-/** Whether a job may still read the results of the children of its latest step. */
-export function needsChildren(job: Job): boolean {
-  return (
-    !isDurable(job) && (isOpenState(job.state) || (job.state === 'failed' && job.letter !== 0))
-  );
 }

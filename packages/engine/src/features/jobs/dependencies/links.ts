@@ -1,4 +1,4 @@
-// Dependencies between jobs, which include the children of a step. The end of a job only leaves a note, and the leader then tells one waiter at a time. So
+// Links between jobs that wait for each other. The end of a job only leaves a note, and the leader then tells one waiter at a time. So
 // neither a wide fan-out nor a long chain prolongs a cycle.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
@@ -13,11 +13,10 @@ import { loadData, storeData } from '../records/data.ts';
 import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
 import {
   JOB_FLAG,
-  hasFailedWithOther,
   hasFlag,
   isDurable,
+  isHeldJob,
   isOpenState,
-  isPipeline,
   jobExpiryUs,
   keepsMessage,
 } from '../records/record.ts';
@@ -26,14 +25,12 @@ import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
 import { isKeptForParent, mayGoOn } from './kept-children.ts';
+import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
 /** How long the end of a child waits that the history of its parent cannot take yet. */
 const UNTOLD_WAIT_US = 1_000_000;
-
-/** The further children that one item of background work covers. */
-const SIBLINGS_MAX = 15;
 
 /** A failed job with this many links counts as having dependents, whatever has become of them. */
 const DEPENDENTS_SEARCHED_MAX = 32;
@@ -48,9 +45,9 @@ export const LINK_KINDS = [SIDE.WAITER, SIDE.READER];
 const REMEMBERED_MAX = 16_384;
 const SHORT_LIST_MAX = 8;
 
-/** By the serial of a job, its step and what {@link lastFailed} has found then. Not replicated. */
+/** By the serial of a job, what {@link lastFailed} has found. Not replicated. */
 class KnownFailures {
-  readonly byJob = new Map<number, readonly [step: number, serial: number]>();
+  readonly byJob = new Map<number, number>();
 }
 
 /** A dependency. Its serial tells it from a later job with the same id. */
@@ -72,7 +69,8 @@ export function withDependencies(
     id,
     missing?.has(id) ? 0 : nameJob(context, job.tenant, id),
   ]);
-  storeList(context, job, SIDE.DEPENDENCIES, list);
+  const stored = storeData(context, job.serial, encodeUtf8(JSON.stringify(list)));
+  setSide(context, sideKey(job.tenant, SIDE.DEPENDENCIES, job.serial), stored);
   const failed = list.find(([, other]) => hasFailed(jobs, other));
   if (failed === undefined) return { ...job, flags, blockers: link(context, job, list) };
   const error = plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
@@ -80,31 +78,16 @@ export function withDependencies(
   return { ...job, flags, blockers, state: 'failed', error };
 }
 
-/** Writes a job's list of dependencies or children. */
-export function storeList(
-  context: PlanContext,
-  { tenant, serial }: Job,
-  kind: typeof SIDE.DEPENDENCIES | typeof SIDE.CHILDREN,
-  list: readonly Dependency[],
-): void {
-  const stored = storeData(context, serial, encodeUtf8(JSON.stringify(list)));
-  setSide(context, sideKey(tenant, kind, serial), stored);
-}
-
-/**
- * Writes the links of a job that has none, and returns the number of its blockers.
- * @param isAwaited says which dependencies it waits for.
- */
+/** Writes the links of a job that has none, and returns the number of its blockers. */
 export function link(
   context: PlanContext,
   { tenant, serial }: Job,
   list: readonly Dependency[],
-  isAwaited = (other: number): boolean => context.state.feature(Jobs).isPending(other),
 ): number {
   const jobs = context.state.feature(Jobs);
   let blockers = 0;
   for (const other of new Map(list).values()) {
-    const isOpen = isAwaited(other);
+    const isOpen = jobs.isPending(other);
     blockers += Number(isOpen);
     if (isOpen || jobs.stateOf(other) !== undefined)
       setSide(
@@ -117,16 +100,11 @@ export function link(
 }
 
 /** Removes the links of a job to those that it waits for, or has waited for last. */
-export function unlink(
-  context: PlanContext,
-  job: Job,
-  isWanted?: (other: number) => boolean,
-): void {
+export function unlink(context: PlanContext, job: Job): void {
   const { state } = context;
   const { side } = state.feature(Jobs);
   for (const [, other] of awaitedBy(state, job)) {
     chargeWork(state, WORK.ROW);
-    if (isWanted?.(other) === false) continue;
     for (const kind of LINK_KINDS) {
       const key = sideKey(job.tenant, kind, other, job.serial);
       if (side.get(key) !== undefined) setSide(context, key);
@@ -162,7 +140,7 @@ export function hasFailedDependents(jobs: Jobs, { tenant, serial }: Job): boolea
   for (const kind of LINK_KINDS)
     for (const key of firstKeys(jobs.side, sideKey(tenant, kind, serial), left)) {
       const other = jobs.get(lastNumber(key));
-      const counts = other && (isOpenState(other.state) || hasFailedWithOther(other));
+      const counts = other && (isOpenState(other.state) || keepsMessage(other));
       if (counts || --left === 0) return true;
     }
   return false;
@@ -198,41 +176,27 @@ export function dependenciesOf(state: State, job: Job): Dependency[] | undefined
   return hasFlag(job, JOB_FLAG.DEPENDENT) ? listOf(state, job, SIDE.DEPENDENCIES) : undefined;
 }
 
-/** The children of a pipeline's latest step. One whose result it has copied has a negative number in place of its serial. */
-export function childrenOf(state: State, job: Job): Dependency[] {
-  return listOf(state, job, SIDE.CHILDREN);
-}
-
-/** The other children of a job's latest step, or before that its dependencies. */
+/** The jobs that a job has links to: its dependencies, or the children of a stored pipeline. Some of those have no serial. */
 export function awaitedBy(state: State, job: Job): Dependency[] {
-  return isPipeline(job)
-    ? childrenOf(state, job).filter(([, it]) => it >= 0)
-    : (dependenciesOf(state, job) ?? []);
-}
-
-/** The first of those that has ended without completing. */
-export function firstFailed(state: State, job: Job): Dependency | undefined {
-  const list = awaitedBy(state, job);
-  chargeWork(state, list.length);
-  return list.find(([, other]) => hasFailed(state.feature(Jobs), other));
+  if (!isPipeline(job)) return dependenciesOf(state, job) ?? [];
+  return listOf(state, job, SIDE.CHILDREN).map(([id, serial]) => [id, Math.max(0, serial)]);
 }
 
 /**
- * The serial of the newest of those, or of the one that an earlier call has found. It is for the work on each link, which
+ * The serial of the newest of those that has ended without completing, or of the one that an earlier call has found. It is for the work on each link, which
  * must not read the whole list each time. A repair opens older jobs first, so this answer lasts longest.
  */
 export function lastFailed(state: State, job: Job): number | undefined {
   const jobs = state.feature(Jobs);
   const { byJob } = state.feature(KnownFailures);
   const known = byJob.get(job.serial);
-  if (known?.[0] === job.step && hasFailed(jobs, known[1])) return known[1];
+  if (known !== undefined && hasFailed(jobs, known)) return known;
   byJob.delete(job.serial);
   const serials = awaitedBy(state, job).map(([, serial]) => serial);
   chargeWork(state, serials.length);
   const found = serials.toSorted((a, b) => b - a).find((it) => hasFailed(jobs, it));
   if (byJob.size >= REMEMBERED_MAX) byJob.clear();
-  if (found !== undefined && serials.length > SHORT_LIST_MAX)
-    byJob.set(job.serial, [job.step, found]);
+  if (found !== undefined && serials.length > SHORT_LIST_MAX) byJob.set(job.serial, found);
   return found;
 }
 
@@ -261,46 +225,20 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   setSide(context, edge);
   if (ended !== undefined && jobs.firstEdge(tenant, SIDE.WAITER, serial) === undefined)
     setSide(context, note.key);
-  if (
-    waiter === undefined ||
-    isCaller ||
-    !(isOpenState(waiter.state) || hasFailedWithOther(waiter))
-  )
+  if (waiter === undefined || isCaller || !(isOpenState(waiter.state) || keepsMessage(waiter)))
     return;
   if (ended !== undefined)
     setSide(context, sideKey(tenant, SIDE.READER, serial, waiter.serial), NO_VALUE);
   const blockers = waiter.blockers - 1;
   if (!isOpenState(waiter.state)) storeJob(context, waiter, { ...waiter, blockers });
-  else if (ended === 'completed' || hasFlag(waiter, JOB_FLAG.TOLERANT))
-    updateJob(context, waiter, { blockers: blockers - tellOfSiblings(context, waiter, serial) });
-  else if (waiter.step > 0)
-    updateJob(context, waiter, { blockers, flags: waiter.flags | JOB_FLAG.CHILD_FAILED });
+  else if (ended === 'completed' || hasFlag(waiter, JOB_FLAG.FOLLOW_UP) || !isHeldJob(waiter))
+    updateJob(context, waiter, { blockers });
   else {
     const error = plainError(failureOf(decodeUtf8(note.value, 0, note.value.length)!, ended));
     updateJob(context, waiter, { blockers, state: 'failed', error });
   }
 }
 
-/**
- * Moves the links of the completed children that directly follow `serial`, and returns their number. Children have
- * consecutive serials and often end together, and then one change of their parent's record covers them all.
- */
-function tellOfSiblings(context: PlanContext, parent: Job, serial: number): number {
-  const jobs = context.state.feature(Jobs);
-  const { tenant } = parent;
-  let count = 0;
-  for (; parent.step > 0 && count < SIBLINGS_MAX; count += 1) {
-    const sibling = serial + 1 + count;
-    if (jobs.stateOf(sibling) !== 'completed' || jobs.isPending(sibling)) break;
-    const edges = firstKeys(jobs.side, sideKey(tenant, SIDE.WAITER, sibling), 2);
-    if (edges.length !== 1 || lastNumber(edges[0]!) !== parent.serial) break;
-    setSide(context, edges[0]!);
-    setSide(context, sideKey(tenant, SIDE.ENDED, sibling));
-    setSide(context, sideKey(tenant, SIDE.READER, sibling, parent.serial), NO_VALUE);
-  }
-  return count;
-}
-
-export function failureOf(id: string, end: JobState | undefined, role = 'dependency'): string {
-  return `its ${role} ${id} ${end === undefined ? 'has no record any more' : `has ended as ${end}`}`;
+export function failureOf(id: string, end: JobState | undefined): string {
+  return `its dependency ${id} ${end === undefined ? 'has no record any more' : `has ended as ${end}`}`;
 }

@@ -1,6 +1,6 @@
-// Opens failed jobs again: one on request, the failed children of a parent, and the jobs that failed with a dependency.
+// Opens failed jobs again: one on request, and the jobs that failed with a dependency.
 
-import { encodeUtf8, formatUuid } from '@queen-ts/base';
+import { formatUuid } from '@queen-ts/base';
 import { SEALING } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
@@ -15,21 +15,14 @@ import { isKeyTaken } from '../catch-up.ts';
 import { jobToChange } from '../change.ts';
 import { retried } from '../history/append.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
-import {
-  JOB_FLAG,
-  hasFailedWithOther,
-  hasFlag,
-  isSuspended,
-  keepsMessage,
-} from '../records/record.ts';
+import { JOB_FLAG, hasFlag, keepsMessage } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { indexBytes } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
-import { setFlag, setSide, updateJob } from '../records/write.ts';
+import { setSide, updateJob } from '../records/write.ts';
 import { LINK_KINDS, awaitedBy, hasFailed, lastFailed, link, unlink } from './links.ts';
-import { hasLostChild } from './lost-children.ts';
 
 /** How long a replay waits that a quota, maintenance or a missing key has refused. */
 const REFUSED_WAIT_US = 5_000_000;
@@ -45,7 +38,7 @@ export function planRetryJob(
   if (previous === undefined) {
     const job = jobToChange(context, id, 'produce');
     if ('kind' in job) return job;
-    const result = !hasLostChild(state, job) && reopen(context, job);
+    const result = reopen(context, job);
     if (typeof result === 'object') return result;
     [retried, next] = [result, job.serial];
     if (dependents && !hasFailed(jobs, job.serial)) repairLater(context, job.serial, job);
@@ -135,54 +128,8 @@ function reopenFor(context: PlanContext, job: Job, { key, value }: Row): boolean
   return 'later';
 }
 
-/** Makes a parent wait for its open children again. After its own replay, it also has the failed ones retried. */
-export function awaitChildrenAgain(context: PlanContext, parent: Job): void {
-  const { state } = context;
-  const jobs = state.feature(Jobs);
-  const { tenant } = parent;
-  const list = awaitedBy(state, parent);
-  unlink(context, parent);
-  for (const [id, child] of list) {
-    if (!hasFailed(jobs, child)) continue;
-    // `stepRetry` writes the note again if the child stays failed.
-    const note = sideKey(tenant, SIDE.ENDED, child);
-    if (jobs.side.get(note) !== undefined) setSide(context, note);
-    setSide(
-      context,
-      sideKey(tenant, SIDE.RETRY, parent.serial, child),
-      encodeUtf8(id),
-      state.nowUs,
-    );
-  }
-  updateJob(context, parent, {
-    flags: (parent.flags & ~(JOB_FLAG.CHILD_FAILED | JOB_FLAG.RETRYING)) | JOB_FLAG.REPLAYED,
-    blockers: link(context, parent, list, (it) => jobs.isPending(it) || hasFailed(jobs, it)),
-  });
-}
-
-/** Handles a `RETRY` row. A child that failed with a sibling goes after that one. */
-export function stepRetry(context: PlanContext, tenant: string, row: Row): void {
-  const { state } = context;
-  const jobs = state.feature(Jobs);
-  const [parent, serial] = [lastNumber(row.key, 1), lastNumber(row.key)];
-  const child = isSuspended(jobs.get(parent)) ? jobs.get(serial) : undefined;
-  const sibling = keepsMessage(child) ? lastFailed(state, child!) : undefined;
-  const earlier = sibling && jobs.side.get(sideKey(tenant, SIDE.RETRY, parent, sibling));
-  if (earlier)
-    return setSide(context, row.key, row.value, Math.max(earlier.deadlineUs, row.deadlineUs) + 1);
-  if (child !== undefined && reopenFor(context, child, row) === 'later') return;
-  setSide(context, row.key);
-  if (child && hasFlag(jobs.get(parent)!, JOB_FLAG.REPAIRS) && !hasFailed(jobs, serial))
-    repairLater(context, parent, child);
-  if (!jobs.isPending(serial))
-    setSide(context, sideKey(tenant, SIDE.ENDED, serial), row.value, state.nowUs);
-}
-
-/** The failed children of a parent open later, and until then they stop their dependents. So each gets its own repair. */
 function repairLater(context: PlanContext, root: number, { tenant, serial }: Job): void {
   const { state } = context;
-  const job = state.feature(Jobs).get(serial)!;
-  if (isSuspended(job)) setFlag(context, job, JOB_FLAG.REPAIRS);
   const key = sideKey(tenant, SIDE.REPAIR, root, serial);
   setSide(context, key, numbersKey(0, 0), state.nowUs);
 }
@@ -201,7 +148,7 @@ export function stepRepair(context: PlanContext, tenant: string, row: Row): void
     return kind === 0 ? setSide(context, key, numbersKey(1, 0), deadlineUs) : setSide(context, key);
   const position = lastNumber(edge.key);
   const dependent = jobs.get(position);
-  if (dependent && hasFailedWithOther(dependent) && lastFailed(state, dependent) === undefined) {
+  if (dependent && keepsMessage(dependent) && lastFailed(state, dependent) === undefined) {
     const result = reopenFor(context, dependent, row);
     if (result === 'later') return;
     if (result) repairLater(context, lastNumber(key, 1), dependent);

@@ -39,8 +39,6 @@ interface Appending {
   readonly isRunning?: boolean;
   /** Whether they hold data of an encrypted job. */
   readonly isSecret?: boolean;
-  /** Whether they are in their stored form already. */
-  readonly isStored?: boolean;
 }
 
 export function clockMsOf({ nowUs }: State): number {
@@ -52,7 +50,7 @@ export function appended(
   context: PlanContext,
   job: Job,
   entries: readonly NewEntry[],
-  { steps = 0, isRunning = false, isSecret = false, isStored = false }: Appending = {},
+  { steps = 0, isRunning = false, isSecret = false }: Appending = {},
 ): History {
   const { state } = context;
   const old = job.history ?? NO_HISTORY;
@@ -65,7 +63,7 @@ export function appended(
     writeEntry(out, {
       clockMs,
       dueMs: delayMs === undefined ? 0 : clockMs + delayMs,
-      json: isStored ? json : sealEntry(state, job, old.length + i, json, isSecret),
+      json: sealEntry(state, job, old.length + i, json, isSecret),
     }),
   );
   const isKept = out.length <= (isRunning ? TAIL_BYTES_MAX : 0);

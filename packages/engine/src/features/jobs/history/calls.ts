@@ -6,8 +6,8 @@ import type { HistoryWrite, JobItem, JobsCommand, JobsOutcome, Refused } from '@
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { leavePlaces } from '../cancellation/tombstones.ts';
-import { NEVER_FITS } from '../pipelines/stalls.ts';
-import { prepareChildren } from '../pipelines/step.ts';
+import { NEVER_FITS } from '../children/stalls.ts';
+import { prepareChildren } from '../children/prepare.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, hasMessageRow } from '../records/record.ts';
 import type { Job } from '../records/record.ts';

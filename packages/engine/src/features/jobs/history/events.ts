@@ -13,7 +13,7 @@ import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, updateJob } from '../records/write.ts';
 import { refuseEntries, withEntry } from './append.ts';
-import { refusePipeline } from './write.ts';
+import { PIPELINE_REFUSAL, isPipeline } from '../../../migrations/pipelines/index.ts';
 
 /** What the row of an id takes beside its tenant. */
 const ID_BYTES = 48;
@@ -38,7 +38,7 @@ export function planEvent(
   const parts = (): GrowthPart[] => [{ holder: queueHolder(scope, found.queue), bytes }];
   const refusal =
     refuseEnded(found) ??
-    refusePipeline(found) ??
+    (isPipeline(found) ? PIPELINE_REFUSAL : undefined) ??
     refuseEntries(context, found, [{ json }], { steps: 1 }) ??
     (key
       ? context.quotas.refuseStateGrowth(context, { bytes, isFinishing: true, parts })

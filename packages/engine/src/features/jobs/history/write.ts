@@ -16,10 +16,10 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import { WORK } from '../../../state/work.ts';
 import { cutEpochOf } from '../../site/generations.ts';
 import { NOT_HELD, jobToChange, markOf } from '../change.ts';
-import { deliveryOf, giveBack } from '../pipelines/step.ts';
-import type { Delivery } from '../pipelines/step.ts';
+import { deliveryOf, giveBack } from '../suspension/delivery.ts';
+import type { Delivery } from '../suspension/delivery.ts';
 import { retainedRow } from '../places.ts';
-import { JOB_FLAG, isDurable, isPipeline } from '../records/record.ts';
+import { JOB_FLAG, isDurable } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { updateJob } from '../records/write.ts';
@@ -35,12 +35,6 @@ const RECORD_COPIES = 4;
 
 /** A job can still say why it fails when its history is full. */
 const FAILURE_SPARE = 1 / 8;
-
-const PIPELINE: Refused = {
-  kind: 'refused',
-  code: 'bad_request',
-  message: 'this job is a pipeline, so it cannot have durable steps or events: submit a new job',
-};
 
 const SEND_AGAIN: Refused = {
   kind: 'refused',
@@ -71,11 +65,6 @@ export function planWrites(
   const { suspended, behind } = positions;
   const clockMs = clockMsOf(context.state);
   return { kind: 'jobHistories', clockMs, lengths, suspended, behind, refused };
-}
-
-/** Refuses a job whose steps are not those of a history. */
-export function refusePipeline(job: Job): Refused | undefined {
-  return isPipeline(job) ? PIPELINE : undefined;
 }
 
 /**
@@ -111,7 +100,6 @@ export function admitWrite(
     refuseCost(context, { bytes: total, work: entries.length * WORK.MESSAGE });
   const isFailure = entries.length > 0 && entries.every(({ kind }) => isFailureKind(kind));
   return (
-    refusePipeline(job) ??
     refuseEntries(context, job, entries, {
       steps: stepsIn(entries),
       spare: isFailure ? FAILURE_SPARE : 0,

@@ -13,23 +13,22 @@ import { BLOCK_READ_UNITS } from '../../../state/view.ts';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
-import { childrenOf, dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
+import { dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
 import { heldMessage, transactionIdOf } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
   JOB_FLAG,
   awaitsResult,
-  hasFailedWithOther,
   hasFlag,
   hasMessageRow,
   isHeldJob,
   isCancelling,
   isDurable,
   isPending,
-  isPipeline,
   isResultLost,
   isSuspended,
+  keepsMessage,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import type { JobTally } from '../records/lists.ts';
@@ -43,9 +42,6 @@ export const JOB_READ_UNITS = 48;
 /** The work of reading a page of the archive, and of decoding its slots. */
 export const PAGE_READ_UNITS = 4 * BLOCK_READ_UNITS;
 
-/** The work of finding the state of a record. */
-const STATE_READ_UNITS = 16;
-
 /** A response takes no more jobs once their data has this size. */
 export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
 
@@ -53,15 +49,13 @@ export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
 export interface JobView {
   readonly job: Job;
   readonly dependsOn: readonly string[] | undefined;
-  readonly waitingFor: 'delay' | 'dependencies' | 'children' | 'step' | 'result' | undefined;
+  readonly waitingFor: 'delay' | 'dependencies' | 'step' | 'result' | undefined;
   readonly resultLost: true | undefined;
   /** Whether it is `running`, and no worker holds it any more. */
   readonly leaseExpired: true | undefined;
   /** The id of its parent, while that has a record. */
   readonly parent: string | undefined;
-  /** The children of its latest step: their `total`, and how many records are in each state. */
-  readonly children: Readonly<Record<string, number>> | undefined;
-  readonly failedWith: 'dependency' | 'child' | undefined;
+  readonly failedWith: 'dependency' | undefined;
   /** Whether it has failed, and a job that has waited for it is open or has failed with it. */
   readonly hasDependents: true | undefined;
   /** Whether it is open and its code has been told of a cancellation, and whether its deadline has cancelled it. */
@@ -69,11 +63,7 @@ export interface JobView {
   readonly deadlinePassed: true | undefined;
   /** Whether it has failed, and has run later steps than the one that it has failed with. */
   readonly compensated: true | undefined;
-  /** The steps that it has ended as a pipeline. */
-  readonly step: number;
-  /** The step of its parent that has submitted it, if that is a pipeline. */
-  readonly parentStep: number | undefined;
-  /** A delivery that has ended a step, or that was suspended, belongs to the same attempt as the next one. */
+  /** A delivery that was suspended belongs to the same attempt as the next one. */
   readonly attempts: number;
   readonly sizeBytes: number;
 }
@@ -94,11 +84,7 @@ export function withPageReads<T>(view: EngineView, lookUp: () => T): T {
 export function viewOfJob(view: EngineView, job: Job): JobView {
   const jobs = view.state.feature(Jobs);
   const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
-  const children = isPipeline(job)
-    ? withPageReads(view, () => countChildren(view, job))
-    : undefined;
-  const listed = (dependsOn?.length ?? 0) + (children?.['total'] ?? 0);
-  const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * listed;
+  const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * (dependsOn?.length ?? 0);
   view.keep(sizeBytes - JOB_BYTES);
   if (loggedBytes(job) > 0) view.charge(BLOCK_READ_UNITS);
   const hasDependents =
@@ -110,14 +96,11 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     resultLost: isResultLost(job) || undefined,
     leaseExpired: hasExpiredLease(view, job) || undefined,
     parent: withPageReads(view, () => jobs.get(job.parent)?.id),
-    children,
-    failedWith: hasFailedWithOther(job) ? (job.step > 0 ? 'child' : 'dependency') : undefined,
+    failedWith: keepsMessage(job) ? 'dependency' : undefined,
     hasDependents: hasDependents || undefined,
     cancelRequested: isCancelling(job) || undefined,
     deadlinePassed: hasFlag(job, JOB_FLAG.OVERDUE) || undefined,
     compensated: (job.state === 'failed' && hasFlag(job, JOB_FLAG.COMPENSATED)) || undefined,
-    parentStep: hasFlag(job, JOB_FLAG.CALLED) ? undefined : job.parentStep,
-    step: isPipeline(job) ? job.step : 0,
     attempts: Math.max(job.attempts - job.step + Number(isDurable(job)), Math.min(job.step, 1)),
     sizeBytes,
   };
@@ -125,23 +108,8 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
 
 function waitOf(job: Job): JobView['waitingFor'] {
   if (isHeldJob(job)) return job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
-  if (isSuspended(job)) return isDurable(job) ? 'step' : 'children';
+  if (isSuspended(job) && isDurable(job)) return 'step';
   return awaitsResult(job) ? 'result' : undefined;
-}
-
-function countChildren(view: EngineView, job: Job): Record<string, number> {
-  const list = childrenOf(view.state, job);
-  const counts = Object.fromEntries(JOB_STATES.map((it) => [it, 0]));
-  view.charge(list.length * STATE_READ_UNITS);
-  const jobs = view.state.feature(Jobs);
-  let leaseExpired = 0;
-  for (const [, serial] of list) {
-    const state = serial < 0 ? 'completed' : jobs.stateOf(serial);
-    if (state !== undefined) counts[state]! += 1;
-    if (state === 'running') leaseExpired += Number(hasExpiredLease(view, jobs.get(serial)));
-  }
-  view.charge(counts['running']! * JOB_READ_UNITS);
-  return { total: list.length, ...counts, ...(leaseExpired > 0 && { leaseExpired }) };
 }
 
 /** Throws `job_not_found`. */

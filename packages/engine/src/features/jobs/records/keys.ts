@@ -21,7 +21,7 @@ export const SIDE = {
   MESSAGE: 'm',
   /** The ids that a job depends on. */
   DEPENDENCIES: 'd',
-  /** The ids of the children of a job's latest step. They count as its dependencies. */
+  /** The ids of the children of a stored pipeline's last step. */
   CHILDREN: 'k',
   /** A dependency and a job that waits for it. */
   WAITER: 'w',
@@ -31,7 +31,7 @@ export const SIDE = {
   ENDED: 'e',
   /** A parent, and a page of the archive that keeps children beyond their time for it. */
   KEEPER: 'h',
-  /** A failed parent that is yet to copy the results of its brief children. */
+  /** Only release 0.7.0 writes it, for a failed pipeline. */
   RESULTS: 'o',
   /** The hash of a submit's transaction id. */
   ALIAS: 'a',
@@ -55,11 +55,11 @@ export const SIDE = {
   PROVISIONAL: 'p',
   /** A cursor, and the message that a `retry` ack has delayed. */
   RETRY_DELAY: 'b',
-  /** The place of a job that no longer waits for its children, and whose group is yet to go on. */
+  /** The place of a job that is no longer suspended, and whose group is yet to go on. */
   RESUME: 'n',
   /** A job whose open descendants are yet to be cancelled. */
   ABORT: 'q',
-  /** A job that was retried, and a failed child that is yet to be. */
+  /** A stored pipeline that was retried, and a failed child. */
   RETRY: 'y',
   /** A job that was retried with its dependents, and one whose dependents are yet to be opened again. */
   REPAIR: 'z',

@@ -252,6 +252,5 @@ export class JobLists {
 function countBrief({ all, queue }: QueueJobs, job: Job | undefined, change: number): void {
   if (job === undefined || !isBrief(job) || !isOpenState(job.state)) return;
   addTo(all.briefChildren, queue, change);
-  const openChildren = job.history?.openChildren || (job.step > 0 && job.blockers);
-  if (openChildren) addTo(all.briefParents, queue, change);
+  if (job.history?.openChildren) addTo(all.briefParents, queue, change);
 }

@@ -2,14 +2,14 @@
 // less about an open job, and more about a finished one: how it has ended.
 
 import type { JobState } from '@queen-ts/protocol';
-import { awaitsResult, isHeldJob, isOpenState, isSuspended } from './record.ts';
+import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isOpenState } from './record.ts';
 import type { Job } from './record.ts';
 
 /**
  * - `held`: it waits for its delay or its dependencies, outside its partition.
  * - `queued`: its message waits for a worker.
  * - `running`: a worker has got it. The lease may have expired.
- * - `suspended`: it has ended a step, and waits for its children.
+ * - `suspended`: it waits for a child, an event or a timer.
  * - `acked`: its message is settled, and its result may still come.
  * - `finished`: its waits and dependents go on.
  */
@@ -40,7 +40,7 @@ export function phaseOf(job: Job): Phase {
   if (awaitsResult(job)) return 'acked';
   if (!isOpenState(job.state)) return 'finished';
   if (job.state === 'running') return 'running';
-  return isHeldJob(job) ? 'held' : isSuspended(job) ? 'suspended' : 'queued';
+  return isHeldJob(job) ? 'held' : hasFlag(job, JOB_FLAG.SUSPENDED) ? 'suspended' : 'queued';
 }
 
 export function mayBecome(old: Job, job: Job): boolean {

@@ -5,6 +5,7 @@ import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import type { Id128, CommandOf, JobState } from '@queen-ts/protocol';
 import { readHistory, writeHistory } from '../history/history.ts';
 import type { History } from '../history/history.ts';
+import { isOpenPipeline } from '../../../migrations/pipelines/index.ts';
 
 /** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
 export interface JobPlace {
@@ -34,18 +35,12 @@ export const JOB_FLAG = {
   PARKED: 512,
   /** Its submitter may use only some partitions of its queue. */
   CONFINED: 1024,
-  /** It has ended a step, and its group does not get it until its children have ended. */
+  /** Its group does not get it until its history grows. */
   SUSPENDED: 2048,
-  /** It goes on however its children end. Before its first step, it is the follow-up of a job with its key. */
-  TOLERANT: 4096,
-  /** A child has not completed. The job is about to fail for that, or has. */
-  CHILD_FAILED: 8192,
-  /** It was replayed after the failure of a child, and its failed children are yet to be retried. */
-  RETRYING: 16_384,
+  /** It is the follow-up of a job with its key, and runs however that job ends. */
+  FOLLOW_UP: 4096,
   /** It is a child that a submit outside any step has found, so it outlasts its parents. From cluster version 8. */
   FOUND: 524_288,
-  /** Its last retry also opens the dependents of the children that it retries. From cluster version 8. */
-  REPAIRS: 1_048_576,
   /** A list or a link may name it by its serial. From cluster version 8. */
   NAMED: 16_777_216,
   /** Its steps are entries of its history. This and the later flags are from cluster version 8. */
@@ -122,7 +117,7 @@ export interface Job {
   readonly acker: number | undefined;
   /** A hash of the subject and grants of its submitter. It is 0 if those had no limits, or before cluster version 7. */
   readonly submitter: number;
-  /** How many steps it has ended by waiting for children. For a durable job, 1 plus the number of its suspensions. */
+  /** For a durable job, 1 plus the number of its suspensions. For a stored pipeline, the steps that it has ended. */
   readonly step: number;
   /** The serial of the job that has submitted it as a child, or 0, and the step in which it has. */
   readonly parent: number;
@@ -258,11 +253,6 @@ export function isDurable(job: Job): boolean {
   return hasFlag(job, JOB_FLAG.DURABLE);
 }
 
-/** Whether it has ended a step by waiting for children, and so has a `CHILDREN` row. */
-export function isPipeline(job: Job): boolean {
-  return job.step > 0 && !isDurable(job);
-}
-
 /** Whether it is open, and its code has been told of a cancellation. */
 export function isCancelling(job: Job | undefined): boolean {
   return isOpenState(job?.state) && hasFlag(job!, JOB_FLAG.CANCELLING);
@@ -274,14 +264,9 @@ export function overdueUs(job: Job): number {
   return isLimited && !hasFlag(job, JOB_FLAG.CANCELLING) ? job.endByUs : Infinity;
 }
 
-/** Whether it waits for its children, or for its history to grow. */
+/** Whether its group must stop at its message. */
 export function isSuspended(job: Job | undefined): boolean {
-  return job !== undefined && hasFlag(job, JOB_FLAG.SUSPENDED);
-}
-
-/** Whether it has failed with a dependency or a child, so that a retry needs their records. */
-export function hasFailedWithOther(job: Job): boolean {
-  return keepsMessage(job) || (job.state === 'failed' && hasFlag(job, JOB_FLAG.CHILD_FAILED));
+  return job !== undefined && (hasFlag(job, JOB_FLAG.SUSPENDED) || isOpenPipeline(job));
 }
 
 /** Whether its message must not be delivered. An erased job keeps its places only if it was withheld before. */

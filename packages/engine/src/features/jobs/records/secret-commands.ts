@@ -29,10 +29,8 @@ function isSecret(state: State, tenant: string, command: Command): boolean {
   if (command.kind === 'jobEvent') return isSecretId(state, tenant, command.id) ?? true;
   if (command.kind === 'jobHistories')
     return command.writes.some(({ id }) => isSecretId(state, tenant, id) ?? true);
-  if (command.kind === 'jobs') {
-    const parent = command.step ?? command.calls;
-    return parent !== undefined && (isSecretId(state, tenant, parent.id) ?? true);
-  }
+  if (command.kind === 'jobs')
+    return command.calls !== undefined && (isSecretId(state, tenant, command.calls.id) ?? true);
   if (command.kind === 'streamCycle' || command.kind === 'trace') {
     if (command.partition === undefined) return false;
     const row = state.partitions.numbers.get(command.partition);

@@ -9,12 +9,15 @@ import { prefixRange, splitTableKey, tableKey } from '../../../tables/table-keys
 import { hashOfNames, lastNumber, numbersKey, WIDE } from './keys.ts';
 import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isSuspended, overdueUs } from './record.ts';
 import type { Job } from './record.ts';
+import { isOpenPipeline } from '../../../migrations/pipelines/index.ts';
 
 export class JobTurns {
-  /** By serial: the held jobs that will become due, the jobs that await their result or have a deadline, and the parents that go on. */
+  /** By serial: the held jobs that will become due, the jobs that await their result or have a deadline, and the suspended ones. */
   readonly due = new TurnIndex();
   /** The `PARKED` jobs that this leader has found no room for. */
   readonly blocked = new WaitingLines(WIDE);
+  /** By serial: the open pipelines, which are to fail. */
+  readonly pipelines = new TurnIndex();
   /** By serial: the `ENDED` rows, under the queue of the job that has ended. */
   readonly ended = new TurnIndex();
   /** By serial: the owner in {@link ended}, which outlasts the job's record. */
@@ -27,6 +30,8 @@ export class JobTurns {
 
   /** Follows the change of a record, whose row now has `deadlineUs`. */
   update(old: Job | undefined, job: Job | undefined, deadlineUs = Infinity): void {
+    if (old && isOpenPipeline(old)) this.pipelines.set(old, numbersKey(old.serial), Infinity);
+    if (job && isOpenPipeline(job)) this.pipelines.set(job, numbersKey(job.serial), 0);
     if (old !== undefined && isUrgent(old)) {
       this.due.set(old, numbersKey(old.serial), Infinity);
       if (isParked(old)) this.blocked.remove(this.waiterOf(old));

@@ -8,7 +8,7 @@ import { WORK, chargeWork } from '../../../state/work.ts';
 import type { FoundInArchive } from '../archive/state.ts';
 import { addSerial, vacate } from '../archive/pages.ts';
 import { copiedHistory } from '../history/chunks.ts';
-import { mayGoOn, needsChildren } from '../dependencies/kept-children.ts';
+import { mayGoOn } from '../dependencies/kept-children.ts';
 import { dataBytes, loadData, storeData, withLoadedData, withStoredData } from './data.ts';
 import { encodeChange } from './delta.ts';
 import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
@@ -17,7 +17,6 @@ import {
   JOB_FLAG,
   awaitsResult,
   encodeJob,
-  hasFailedWithOther,
   hasFlag,
   hasMessageRow,
   isCancelling,
@@ -25,16 +24,17 @@ import {
   isNamed,
   isOpenState,
   isPending,
-  isPipeline,
   isSuspended,
   isWithheld,
   jobExpiryUs,
+  keepsMessage,
   overdueUs,
 } from './record.ts';
 import type { Job, JobDraft } from './record.ts';
 import { fitProgress, fitResult } from './room.ts';
 import { plainError } from './secrets.ts';
 import { Jobs } from './state.ts';
+import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 const US_PER_SECOND = 1_000_000;
 
@@ -43,12 +43,6 @@ const RESULT_WAIT_US = 60_000_000;
 
 /** How long it waits for one that is not announced. A worker of release 0.4.0 shows itself within half a second. */
 export const RESULT_GRACE_US = 2_000_000;
-
-/** When a parent that was retried or routed is checked for a deadlock, unless a child has ended by then. */
-const REVIEW_US = 5_000_000;
-
-/** How long a failed parent leaves their records to its brief children, so that their waits can read them. */
-export const COPY_DELAY_US = 1_000_000;
 
 const OVERDUE = 'its deadline has passed';
 
@@ -73,11 +67,7 @@ function deadlineOfPhase(job: Job): number {
     case 'held':
       return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
     case 'suspended':
-      if (isDurable(job)) return job.history!.wakeMs * 1000 || Infinity;
-      if (job.blockers === 0 || hasFlag(job, JOB_FLAG.CHILD_FAILED)) return job.updatedUs;
-      return hasFlag(job, JOB_FLAG.REPLAYED) || job.places.length > 1
-        ? job.updatedUs + REVIEW_US
-        : Infinity;
+      return isDurable(job) ? job.history!.wakeMs * 1000 || Infinity : job.updatedUs;
     case 'acked':
       return job.updatedUs + RESULT_WAIT_US;
     default:
@@ -87,7 +77,7 @@ function deadlineOfPhase(job: Job): number {
 
 /** Whether a job has ended for good while it was waiting for others. */
 export function hasStaleLinks(job: Job): boolean {
-  return job.blockers > 0 && !isOpenState(job.state) && !hasFailedWithOther(job);
+  return job.blockers > 0 && !isOpenState(job.state) && !keepsMessage(job);
 }
 
 /**
@@ -197,28 +187,18 @@ function updateSideRows(context: PlanContext, old: Job, job: Job | undefined): v
 function updateStepRows(context: PlanContext, old: Job, job: Job | undefined): void {
   const { serial, tenant } = old;
   const { nowUs } = context.state;
-  if (job === undefined && !isDurable(old))
+  if (job === undefined && isPipeline(old))
     setSide(context, sideKey(tenant, SIDE.CHILDREN, serial));
   for (const { queue, partition, offset } of isSuspended(old) && !isSuspended(job)
     ? old.places
     : [])
     setSide(context, sideKey(tenant, SIDE.RESUME, queue, partition, offset), numbersKey(), nowUs);
-  if (job && isAtRest(job) && !isAtRest(old))
-    setSide(context, sideKey(tenant, SIDE.RESULTS, serial), numbersKey(0), nowUs + COPY_DELAY_US);
-  const freesChildren = isDurable(old)
-    ? mayGoOn(old) && !(job && mayGoOn(job))
-    : needsChildren(old) && !(job?.step === old.step && needsChildren(job));
-  if (freesChildren)
+  if (mayGoOn(old) && !(job && mayGoOn(job)))
     reviewKeptLater(context, context.state.feature(Jobs).firstEdge(tenant, SIDE.KEEPER, serial));
   const leavesChildren = (end: JobState): boolean =>
     isAbandoned(end) || (end === 'completed' && Boolean(old.history?.openChildren));
   if (job ? job.state !== old.state && leavesChildren(job.state) : isOpenState(old.state))
     cancelDescendantsLater(context, old);
-}
-
-/** Whether a pipeline waits for its retry, and all its children have ended. */
-function isAtRest(job: Job): boolean {
-  return job.state === 'failed' && job.blockers === 0 && needsChildren(job);
 }
 
 /** Makes a `KEEPER` row due, and after it the later ones of its parent. */
@@ -227,7 +207,7 @@ export function reviewKeptLater(context: PlanContext, key: Uint8Array | undefine
 }
 
 /** Whether a parent in this state takes its descendants with it. */
-export function isAbandoned(state: JobState | undefined): boolean {
+function isAbandoned(state: JobState | undefined): boolean {
   return state !== undefined && !['waiting', 'running', 'completed', 'failed'].includes(state);
 }
 
@@ -295,10 +275,7 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   if (!isOpen && hasMessageRow(job) && job.state !== 'failed') job.places = [];
   // Its children are cancelled, so its next step must not run if its message is delivered after all.
   if (job.state === 'removed' && isSuspended(old)) job.places = [];
-  if (job.step > 0 && job.state !== 'waiting')
-    job.flags &= ~(JOB_FLAG.SUSPENDED | JOB_FLAG.RETRYING);
-  if (job.step > 0 && job.state === 'completed') job.extra = undefined;
-  if (isPipeline(job) && job.state === 'completed') job.history = undefined;
+  if (job.state !== 'waiting') job.flags &= ~JOB_FLAG.SUSPENDED;
   if (old.rowBytes !== undefined)
     job.rowBytes = change.rowBytes ?? Math.max(1, old.rowBytes + dataBytes(job) - dataBytes(old));
   return job;

@@ -84,7 +84,7 @@ export function prepareJobs(
       return {
         kind: 'refused',
         code,
-        message: `${(command.step ?? command.calls) ? 'children' : 'jobs'}[${position}]: ${message}`,
+        message: `${command.calls ? 'children' : 'jobs'}[${position}]: ${message}`,
       };
     refused.push({ position, code, error: message });
   }
@@ -160,11 +160,11 @@ class Admission {
 
   constructor(
     context: PlanContext,
-    { producerSub, step, calls, items }: JobsCommand,
+    { producerSub, calls, items }: JobsCommand,
     transaction?: TransactionCommand,
   ) {
     this.submitter = new Submitter(context.scope);
-    this.isAtomic = (transaction ?? step ?? calls) !== undefined;
+    this.isAtomic = (transaction ?? calls) !== undefined;
     this.#transaction = transaction;
     this.#pushedIds = jobIdsOfPush(transaction?.push);
     this.#context = context;

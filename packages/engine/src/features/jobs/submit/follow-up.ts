@@ -37,7 +37,7 @@ export function followUp(
     (it) =>
       isHeldJob(it) &&
       !isReopenedChild(it) &&
-      (hasFlag(it, JOB_FLAG.TOLERANT) || !hasFlag(it, JOB_FLAG.DEPENDENT)) &&
+      (hasFlag(it, JOB_FLAG.FOLLOW_UP) || !hasFlag(it, JOB_FLAG.DEPENDENT)) &&
       // Another priority gives an item without a partition another one.
       (it.partition === item.partition ||
         [it.partition, item.partition].every(isDefaultPartition)) &&

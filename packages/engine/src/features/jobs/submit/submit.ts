@@ -68,8 +68,7 @@ export class Submission {
     this.#submitter = submitter;
     this.#missing = missing;
     this.#catchUp = new CatchUp(context);
-    const parent = command.step ?? command.calls;
-    this.#parent = parent && this.#jobs.find(context.scope.tenant, parent.id);
+    this.#parent = command.calls && this.#jobs.find(context.scope.tenant, command.calls.id);
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
 
@@ -112,7 +111,7 @@ export class Submission {
     draft.flags =
       this.#submitter.flagIn(item.queue) |
       (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0) |
-      (after === undefined ? 0 : JOB_FLAG.TOLERANT) |
+      (after === undefined ? 0 : JOB_FLAG.FOLLOW_UP) |
       (this.#command.calls === undefined ? 0 : JOB_FLAG.CALLED) |
       flagsWithPriority(0, item.priority);
     const { jobKeepSeconds } = queue.options;

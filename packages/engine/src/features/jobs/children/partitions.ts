@@ -1,4 +1,4 @@
-// Chooses the partition of each child that names none, so that a child which keeps failing holds up no other pipeline.
+// Chooses the partition of each child that names none, so that a child which keeps failing holds up no other parent.
 
 import { utf8Size } from '@queen-ts/base';
 import type { JobItem, JobsCommand } from '@queen-ts/protocol';
@@ -25,8 +25,8 @@ import { sealAgain } from '../records/secrets.ts';
 const PARTITIONS_MAX = 64;
 
 /**
- * The children of a step, with their partitions and priorities. `group` runs `parent`. A child keeps the default
- * partition if the better one would get the step refused.
+ * The children of a call, with their partitions and priorities. `group` runs `parent`. A child keeps the default
+ * partition if the better one would get the call refused.
  */
 export function placeChildren(
   context: PlanContext,

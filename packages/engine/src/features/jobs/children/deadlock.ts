@@ -1,5 +1,5 @@
-// Refuses a step whose children could never end. A job waits for its dependencies and children, and in an ordered
-// partition for a waiting parent ahead of it. No such path may lead from a child to the step's job or its ancestors.
+// Refuses a call whose children could never end. A job waits for its dependencies and children, and in an ordered
+// partition for a waiting parent ahead of it. No such path may lead from a child to its caller or its ancestors.
 
 import type { JobItem, JobsCommand, Refused } from '@queen-ts/protocol';
 import { JOB_LIMITS, shown } from '@queen-ts/protocol';
@@ -14,7 +14,7 @@ import type { Job, JobPlace } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { Submitter, jobOfAlias } from '../submit/names.ts';
 
-/** How many jobs of other pipelines one step looks at. The direct waits of its children are always checked. */
+/** How many jobs of other parents one call looks at. The direct waits of its children are always checked. */
 const VISITS_MAX = 10_000;
 
 /** How many jobs with routed copies one path may pass. Each adds a level of recursion. */
@@ -49,11 +49,6 @@ export function refuseDeadlock(
   return undefined;
 }
 
-/** Whether a parent waits for itself. A retry or a route can cause that, because each puts messages at the end of partitions. */
-export function isDeadlocked(context: PlanContext, parent: Job): boolean {
-  return new Search(context, parent.tenant, [parent]).fromParent(parent) !== undefined;
-}
-
 function waitsFor({ side }: Jobs, job: Job, serial: number): boolean {
   const isWaiting = isHeldJob(job) || isSuspended(job) || isCalling(job);
   return isWaiting && side.get(sideKey(job.tenant, SIDE.WAITER, serial, job.serial)) !== undefined;
@@ -71,7 +66,7 @@ function refused(message: string): Refused {
 class Search {
   readonly #context: PlanContext;
   readonly #jobs: Jobs;
-  /** The job of the step, and its waiting ancestors. */
+  /** The caller, and its waiting ancestors. */
   readonly #goals: readonly Job[];
   readonly #tenant: string;
   readonly #seen = new Set<number>();
@@ -104,10 +99,6 @@ class Search {
       (isNew ? this.#behind(item, this.#tailOf(item)) : undefined) ??
       this.#run()
     );
-  }
-
-  fromParent(parent: Job): Job | undefined {
-    return this.#add(this.#blockersOf(parent)) ?? this.#run();
   }
 
   #run(): Job | undefined {

@@ -1,4 +1,4 @@
-// Ends the wait of steps whose children will never get room (ADR 0110). Only the leader keeps these times, and a new
+// Ends the wait of calls whose children will never get room (ADR 0110). Only the leader keeps these times, and a new
 // leader starts them again.
 
 import type { Refused } from '@queen-ts/protocol';
