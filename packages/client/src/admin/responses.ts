@@ -238,12 +238,11 @@ export interface Routes {
   };
   'POST /api/v1/jobs/read': { body: ReadJobsBody; response: JobsById };
   'GET /api/v1/jobs/:jobId': { query: 'wait' | 'timeout' | 'payload'; response: JobFields };
-  'GET /api/v1/jobs/:jobId/results': { query: 'from' | 'step'; response: JobResults };
+  'GET /api/v1/jobs/:jobId/results': { query: 'from'; response: JobResults };
   'POST /api/v1/jobs/:jobId/cancel': { query: 'force'; response: CancelledJob };
   'POST /api/v1/jobs/:jobId/retry': { query: 'dependents'; response: RetriedJob };
   'POST /api/v1/jobs/:jobId/progress': { body: JobProgressBody; response: ChangedJob };
   'POST /api/v1/jobs/:jobId/complete': { body: JobCompletionBody; response: ChangedJob };
-  'POST /api/v1/jobs/:jobId/children': { body: JobStepBody; response: SubmittedChildren };
   'POST /api/v1/jobs/steps': { body: JobWritesBody; response: JobWrites };
   'GET /api/v1/jobs/:jobId/history': { query: 'from'; response: JobHistory };
   'POST /api/v1/jobs/:jobId/events': { body: JobEventBody; response: ChangedJob };
@@ -2295,17 +2294,17 @@ export type JobFields = {
   readonly partition?: string | undefined;
   readonly group?: string | undefined;
   readonly key?: string | undefined;
-  /** Its deliveries, without those that were given back or have ended a step. */
+  /** Its deliveries, without those that were given back or were suspended. */
   readonly attempts?: number | undefined;
   readonly submittedAt?: string | undefined;
   readonly updatedAt: string;
-  /** Its latest delivery, or for a pipeline that of its first step. */
+  /** Its latest delivery, or for a job with steps its first. */
   readonly startedAt?: string | undefined;
   readonly finishedAt?: string | undefined;
   /** The end of its delay. */
   readonly dueAt?: string | undefined;
   readonly dependsOn?: readonly string[] | undefined;
-  readonly waitingFor?: 'delay' | 'dependencies' | 'children' | 'step' | 'result' | undefined;
+  readonly waitingFor?: 'delay' | 'dependencies' | 'step' | 'result' | undefined;
   /** When it is cancelled if it is still open. */
   readonly deadlineAt?: string | undefined;
   /** When its wait for a step ends at the latest. */
@@ -2320,31 +2319,11 @@ export type JobFields = {
   readonly compensated?: boolean | undefined;
   /** It is `running`, but its lease has expired, so the next pop may deliver it again. */
   readonly leaseExpired?: boolean | undefined;
-  /** How many steps it has ended by waiting for children. */
-  readonly step?: number | undefined;
-  /** The children of its latest step. One whose record is gone is in no state. */
-  readonly children?:
-    | {
-        readonly total: number;
-        readonly waiting: number;
-        readonly running: number;
-        readonly completed: number;
-        readonly failed: number;
-        readonly cancelled: number;
-        readonly purged: number;
-        readonly expired: number;
-        readonly erased: number;
-        readonly removed: number;
-        readonly leaseExpired?: number | undefined;
-      }
-    | undefined;
   /** The job that has submitted it as a child. */
   readonly parent?: string | undefined;
-  /** The step of the parent that has submitted it. */
-  readonly parentStep?: number | undefined;
   /** It has failed only because such a job did not complete. */
-  readonly failedWith?: 'dependency' | 'child' | undefined;
-  /** It has failed, and a dependent job or a parent has failed with it or is still open. */
+  readonly failedWith?: 'dependency' | undefined;
+  /** It has failed, and a job that has waited for it has failed with it or is still open. */
   readonly hasDependents?: boolean | undefined;
   /** Its worker acked it, and then sent no result in time. */
   readonly resultLost?: boolean | undefined;
@@ -3013,26 +2992,6 @@ type JobsById = {
 
 type JobResults = {
   results: unknown[];
-  /** The `state` of the previous step. */
-  stepState?: unknown;
-  /** After `onFailure: "continue"`: one for each result, and null for a completed child. */
-  errors?: ({
-    id: string;
-    state:
-      | 'waiting'
-      | 'running'
-      | 'completed'
-      | 'failed'
-      | 'cancelled'
-      | 'purged'
-      | 'expired'
-      | 'erased'
-      | 'removed';
-    error?: string;
-    errorStack?: string;
-  } | null)[];
-  /** The step that gets these results; absent for step 0. */
-  step?: number;
   /** The `from` of the next page; absent on the last. */
   next?: number;
 };
@@ -3053,8 +3012,6 @@ type ChangedJob = {
     | 'erased'
     | 'removed';
 };
-
-type SubmittedChildren = { children: SubmittedJob[] };
 
 type JobWrites = {
   jobs: (
@@ -4391,19 +4348,6 @@ type JobCompletionBody = {
   readonly receipt?: string | null | undefined;
   /** The result of a job: any JSON value, as large as a message. */
   readonly result?: unknown;
-};
-
-type JobStepBody = {
-  /** Any JSON value of at most 1 KiB. Without it, the stored one stays. */
-  readonly progress?: unknown;
-  /** The lease or receipt under which the caller holds the job. */
-  readonly leaseId?: string | null | undefined;
-  readonly receipt?: string | null | undefined;
-  readonly children: readonly JobSubmission[];
-  /** Any JSON value of at most 56 KiB, for the next step. */
-  readonly state?: unknown;
-  /** With `continue`, the next step gets the errors of failed children. Default: `fail`. */
-  readonly onFailure?: 'fail' | 'continue' | null | undefined;
 };
 
 type JobWritesBody = {

@@ -6,7 +6,12 @@ import { awaitedBy } from '../../features/jobs/dependencies/links.ts';
 import { groupsAt, isAhead, nextOffsetOf, placeAt } from '../../features/jobs/places.ts';
 import { withLoadedData } from '../../features/jobs/records/data.ts';
 import { lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
-import { JOB_FLAG, hasFlag, hasSealedData } from '../../features/jobs/records/record.ts';
+import {
+  JOB_FLAG,
+  hasFlag,
+  hasSealedData,
+  isOpenPipeline,
+} from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
 import { isSecretJob, openSecretBytes } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
@@ -25,7 +30,6 @@ import { Routes } from '../../state/routing/routes.ts';
 import { sealText } from '../../state/sealed-text.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { isOpenPipeline } from './records.ts';
 
 const ERROR =
   'the broker no longer runs pipelines: submit this payload to a task. The dead letter has its state and its children';

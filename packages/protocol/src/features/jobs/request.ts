@@ -17,7 +17,6 @@ import {
 import type { JsonSource } from '../../input/sent-object.ts';
 import { readBoolean, readInteger, readName, readNumber } from '../../input/values.ts';
 import type { Findings } from '../../input/warning.ts';
-import { decodeText } from '../../json/bounds.ts';
 import { CLOSE_OBJECT, OPEN_OBJECT } from '../../json/characters.ts';
 import { FAILED, JsonScanner } from '../../json/scanner.ts';
 import { refuseSub } from '../../messaging/push/request.ts';

@@ -25,6 +25,7 @@ import {
   isCancelledJob,
   isFinished,
   isNamed,
+  isPipeline,
   mayRunAgain,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
@@ -32,7 +33,6 @@ import { Jobs } from '../records/state.ts';
 import { setSide } from '../records/write.ts';
 import type { ArchivedJob } from './page.ts';
 import { archivedExpiryUs, writePage } from './pages.ts';
-import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 /** The jobs of a full page, and how long fewer wait for one. */
 const PAGES = { jobsMax: 256, waitUs: 600_000_000 };

@@ -17,6 +17,7 @@ import {
   isDurable,
   isHeldJob,
   isOpenState,
+  isPipeline,
   jobExpiryUs,
   keepsMessage,
 } from '../records/record.ts';
@@ -25,7 +26,6 @@ import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
 import { isKeptForParent, mayGoOn } from './kept-children.ts';
-import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 const NO_VALUE = new Uint8Array(0);
 

@@ -8,12 +8,12 @@ import type { Row } from '../../../tables/page.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { jobToChange } from '../change.ts';
 import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
-import { isOpenState, mayRunAgain } from '../records/record.ts';
+import { isOpenState, isPipeline, mayRunAgain } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, updateJob } from '../records/write.ts';
 import { refuseEntries, withEntry } from './append.ts';
-import { PIPELINE_REFUSAL, isPipeline } from '../../../migrations/pipelines/index.ts';
+import { PIPELINE_REFUSAL } from '../../../migrations/pipelines/index.ts';
 
 /** What the row of an id takes beside its tenant. */
 const ID_BYTES = 48;

@@ -9,8 +9,8 @@ import { clockMsOf } from '../history/append.ts';
 import { NO_HISTORY, chunksOf, entriesIn } from '../history/history.ts';
 import type { Entry } from '../history/history.ts';
 import { dataAt } from '../records/data.ts';
+import { isPipeline } from '../records/record.ts';
 import { JOB_PAGE_BYTES, JOB_READ_UNITS, withPageReads } from './read.ts';
-import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 /** The entries of job `id` from position `from` on, as far as a response has room, and the `length` of its history. */
 export interface HistoryPage {

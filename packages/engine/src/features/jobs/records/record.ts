@@ -5,7 +5,6 @@ import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import type { Id128, CommandOf, JobState } from '@queen-ts/protocol';
 import { readHistory, writeHistory } from '../history/history.ts';
 import type { History } from '../history/history.ts';
-import { isOpenPipeline } from '../../../migrations/pipelines/index.ts';
 
 /** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
 export interface JobPlace {
@@ -251,6 +250,16 @@ export function hasMessageRow(job: Job | undefined): boolean {
 /** Whether its steps are entries of its history. */
 export function isDurable(job: Job): boolean {
   return hasFlag(job, JOB_FLAG.DURABLE);
+}
+
+/** Whether release 0.6.0 or 0.7.0 has stored it as a pipeline (ADR 0115). It then has a `CHILDREN` row. */
+export function isPipeline(job: Job): boolean {
+  return job.step > 0 && !isDurable(job);
+}
+
+/** Whether a pipeline's message is unsettled. No worker may get that message. */
+export function isOpenPipeline(job: Job): boolean {
+  return isPipeline(job) && isOpenState(job.state) && !hasFlag(job, JOB_FLAG.ACKED);
 }
 
 /** Whether it is open, and its code has been told of a cancellation. */

@@ -7,9 +7,16 @@ import type { State } from '../../../state/state.ts';
 import { OrderedTable } from '../../../tables/ordered-table.ts';
 import { prefixRange, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
 import { hashOfNames, lastNumber, numbersKey, WIDE } from './keys.ts';
-import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isSuspended, overdueUs } from './record.ts';
+import {
+  JOB_FLAG,
+  awaitsResult,
+  hasFlag,
+  isHeldJob,
+  isOpenPipeline,
+  isSuspended,
+  overdueUs,
+} from './record.ts';
 import type { Job } from './record.ts';
-import { isOpenPipeline } from '../../../migrations/pipelines/index.ts';
 
 export class JobTurns {
   /** By serial: the held jobs that will become due, the jobs that await their result or have a deadline, and the suspended ones. */

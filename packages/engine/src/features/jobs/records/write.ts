@@ -24,6 +24,7 @@ import {
   isNamed,
   isOpenState,
   isPending,
+  isPipeline,
   isSuspended,
   isWithheld,
   jobExpiryUs,
@@ -34,7 +35,6 @@ import type { Job, JobDraft } from './record.ts';
 import { fitProgress, fitResult } from './room.ts';
 import { plainError } from './secrets.ts';
 import { Jobs } from './state.ts';
-import { isPipeline } from '../../../migrations/pipelines/index.ts';
 
 const US_PER_SECOND = 1_000_000;
 
