@@ -38,7 +38,7 @@ export class JobTurns {
   /** Follows the change of a record, whose row now has `deadlineUs`. */
   update(old: Job | undefined, job: Job | undefined, deadlineUs = Infinity): void {
     if (old && isOpenPipeline(old)) this.pipelines.set(old, numbersKey(old.serial), Infinity);
-    if (job && isOpenPipeline(job)) this.pipelines.set(job, numbersKey(job.serial), 0);
+    if (job && isOpenPipeline(job)) this.pipelines.set(job, numbersKey(job.serial), job.updatedUs);
     if (old !== undefined && isUrgent(old)) {
       this.due.set(old, numbersKey(old.serial), Infinity);
       if (isParked(old)) this.blocked.remove(this.waiterOf(old));
