@@ -40,9 +40,6 @@ it.each(CASES)(
       expect([refused.status, JSON.parse(refused.text).code]).toEqual([503, 'standby']);
       await write(client, 'DELETE', '/api/v1/system/link/fence');
     }
-    // Minutes have passed, in which a group turns from `Dead` to `Lagging`.
-    const groups = reads.find(({ path }) => path === '/api/v1/consumer-groups')!;
-    for (const group of groups.response as { state?: string }[]) delete group.state;
     // While it was held at 3, the node got one more queue.
     const expected =
       version === 3

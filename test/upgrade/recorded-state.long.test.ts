@@ -1,4 +1,4 @@
-// The current build goes on with the routes, presets, conditional appends, jobs, pipelines, flows, pools, keys and
+// The current build goes on with the routes, presets, conditional appends, jobs, flows, pools, keys and
 // Kafka groups that a release recorded: from its data directories, from its backups, and on its standby.
 
 import { rm } from 'node:fs/promises';
@@ -31,6 +31,7 @@ import {
 import { expectCut } from './frozen/version-6/generations.ts';
 import { expectGroups, expectKeptPartition } from './frozen/version-6/kafka-groups.ts';
 import { expectFinished, expectHeld } from './frozen/version-7/checks.ts';
+import { withFailedPipelines } from './frozen/version-7/failed-pipelines.ts';
 import { expectResumed, expectSuspended } from './frozen/version-8/checks.ts';
 import { clusterVersionOf, LAST_RELEASE, RELEASES } from './releases.ts';
 
@@ -69,11 +70,8 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
       // The source of an older release is upgraded at once, and its raise opens the standby.
       await source.start({ ...clock, ...SOURCE_SETTINGS });
       await untilCopied(standby, source);
-      await expectUpgraded(
-        client,
-        commit,
-        reads.filter((read) => !needsPromotion(read)),
-      );
+      const served = reads.filter((read) => !needsPromotion(read));
+      await (released ? expectResponses(client, served) : expectUpgraded(client, commit, served));
 
       await source.kill();
       source.nodes[0]!.checkout = undefined;
@@ -132,7 +130,10 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
     const { client } = standby.nodes[0]!;
     await expectRoutes(client, cluster.version5!.at(-1)!);
     for (const cut of cluster.cuts ?? []) await expectCut(client, cut);
-    await expectResponses(client, cluster.reads.filter(isOfJobs));
+    await expectResponses(
+      client,
+      await withFailedPipelines(client, cluster.reads.filter(isOfJobs)),
+    );
   });
 
   if (clusterVersionOf(commit) >= 6)

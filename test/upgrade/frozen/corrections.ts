@@ -1,3 +1,4 @@
+// The open pipelines of releases 0.6.0 and 0.7.0 become dead letters.
 // Release 0.4.0 counts a cancelled job as pending. From cluster version 6 on, the job's group moves past it.
 // Release 0.5.0 has larger indexes of jobs, which count as a tenant's KV bytes.
 // It also shows jobs as KV rows, whose values are now read from the jobs.
@@ -9,6 +10,7 @@ import { clusterVersionOf } from '../releases.ts';
 import { send } from './contents.ts';
 import type { Read } from './contents.ts';
 import { expectResponses } from './recording.ts';
+import { withFailedPipelines } from './version-7/failed-pipelines.ts';
 
 /** What the tenant is charged for the mark on the group's new cursor. */
 const PROVISIONAL_ROW_BYTES = 38;
@@ -34,7 +36,7 @@ export async function expectUpgraded(
   release: string,
   recorded: readonly Read[],
 ): Promise<void> {
-  const reads = withCurrentSizes(release, recorded);
+  const reads = await withFailedPipelines(client, withCurrentSizes(release, recorded));
   const options = { omitsUnread: clusterVersionOf(release) <= 7 };
   if (clusterVersionOf(release) !== 5) return expectResponses(client, reads, options);
   for (const read of reads) passCancelledJobs(read);

@@ -126,7 +126,11 @@ export async function freeze(
           version6.push({ ...held, tenantJob });
         }
         if (scoped) {
-          const { reads, ...held } = await populateVersion7(place, await deployment.connectKafka());
+          const { reads, ...held } = await populateVersion7(
+            place,
+            await deployment.connectKafka(),
+            clusterVersion,
+          );
           features.push(...reads);
           version7.push({ ...held, scoped });
         }

@@ -54,9 +54,18 @@ export async function expectResponses(
 function asOfToday(recorded, hasJobs) {
   return JSON.parse(JSON.stringify(recorded), (key, value) => {
     if (key === 'kvBytes' && hasJobs) return undefined;
-    const isPipeline = value?.step > 0 && value.attempts !== undefined;
-    return isPipeline ? { ...value, attempts: Math.max(value.attempts - value.step, 1) } : value;
+    return value?.attempts === undefined ? value : withoutSteps(value);
   });
+}
+
+/** The status of a pipeline or of its child has lost the fields that only pipelines had. */
+function withoutSteps({ step = 0, children: _, parentStep, ...job }) {
+  // No retry of a child opens its pipeline again.
+  if (parentStep !== undefined) delete job.hasDependents;
+  if (step === 0) return job;
+  if (job.waitingFor === 'children') delete job.waitingFor;
+  if (job.failedWith === 'child') delete job.failedWith;
+  return { ...job, attempts: Math.max(job.attempts - step, 1) };
 }
 
 /** A group for which messages wait turns to `Lagging` by time alone. */

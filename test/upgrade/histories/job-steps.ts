@@ -1,9 +1,8 @@
 // Jobs in several states and with their side rows, for a frozen history.
 
-import { ackCommand, jobsCommand, setMode } from '@queen-ts/engine/testing';
+import { ackCommand, jobsCommand } from '@queen-ts/engine/testing';
 import type { EngineDriver } from '@queen-ts/engine/testing';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import type { JobStep } from '@queen-ts/protocol';
 import { plan } from './feature-steps.ts';
 
 export function fillJobs(driver: EngineDriver): void {
@@ -41,44 +40,20 @@ export function fillJobs(driver: EngineDriver): void {
   );
   cancelAfterReplay(driver);
   logData(driver);
-  fillPipelines(driver);
+  keepMessages(driver);
 }
 
-/** Leaves waiting parents in both modes, a kept message, a follow-up, and the rows of a retry and a cancellation. */
-function fillPipelines(driver: EngineDriver): void {
-  const submit = (items: object[], step?: JobStep): void =>
-    plan(driver, {
-      ...jobsCommand(items, driver.mintId(items.length)),
-      ...(step && { step }),
-    });
-  const fail = (queue: string): void => {
-    const [message] = driver.pop({ queue, batch: 1 }).messages;
-    driver.ack([{ ...message!, partition: message!.partitionNumber, status: 'dlq' }]);
-  };
-  for (const id of ['ordered', 'shared', 'retried', 'aborted']) {
-    const at = { queue: `steps.${id}`, group: 'g' };
-    submit([{ ...at, id, key: 'k', priority: 3 }]);
-    if (id === 'shared') setMode(driver, at);
-    const [{ lease, receipt }] = driver.pop(at).messages;
-    const holder = receipt ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
-    const children = [
-      { queue: `children.${id}`, id: `${id}-1` },
-      { queue: `children.${id}`, dependsOn: [`${id}-1`] },
-    ];
-    submit(children, {
-      id,
-      state: '{"n":1}',
-      progress: '1',
-      continues: id === 'shared',
-      ...holder,
-    });
-  }
-  for (const id of ['follows', 'merged'])
-    submit([{ queue: 'steps.ordered', id, key: 'k', followUp: true }]);
-  for (const id of ['shared', 'retried']) fail(`children.${id}`);
+/** Leaves a kept message and a follow-up. */
+function keepMessages(driver: EngineDriver): void {
+  const items = [
+    { id: 'failing' },
+    { dependsOn: ['failing'] },
+    ...['leads', 'follows', 'merged'].map((id) => ({ id, key: 'k', followUp: true, priority: 3 })),
+  ].map((it) => ({ ...it, queue: 'kept', partition: 'p' }));
+  plan(driver, jobsCommand(items, driver.mintId(items.length)));
+  const [message] = driver.pop({ queue: 'kept', batch: 1 }).messages;
+  driver.ack([{ ...message!, partition: message!.partitionNumber, status: 'dlq' }]);
   for (let left = 20; left > 0; left -= 1) driver.cycle(() => driver.engine.planDue());
-  plan(driver, { kind: 'retryJob', id: 'retried', dependents: true });
-  plan(driver, { kind: 'changeJob', id: 'aborted', action: 'cancel' });
 }
 
 /** Leaves a result, a progress, a held message and a list of dependencies in the log, and removes a record. */

@@ -7,58 +7,45 @@ import type { HttpClient } from '../../../support/http-client.ts';
 import { setQuota } from '../version-5.ts';
 import { connect, statusesOf } from '../version-6/checks.ts';
 import { GROUP } from '../version-6/jobs.ts';
-import { padded, runStep } from './pipelines.ts';
+import { OPEN } from './failed-pipelines.ts';
 import type { Pipelines, Plan } from './pipelines.ts';
 import { LARGE, LONG, TIMER_COUNT, timersToken } from './populate.ts';
 import type { Version7State } from './populate.ts';
 
 const POLL = { timeout: 60_000 };
 
-const waitingAt = (step: number, children: object) => {
-  return { state: 'waiting', waitingFor: 'children', step, children };
+/** The state and the children that the dead letter of each pipeline names. */
+const LETTERS = {
+  partly: ['', 'done open leased'],
+  later: ['early:old', 'late'],
+  ready: ['', 'only'],
+  resumed: ['', 'prompt'],
+  outer: ['', 'inner'],
+  inner: ['', 'left right'],
+  owner: ['', 'shared'],
+  guest: ['', 'shared'],
+  tolerant: ['', 'lost dropped rest'],
+  failed: ['', 'fine broken'],
 };
 
-const RESULTS = {
-  partly: 'partly:new(done:old open:new leased:new)',
-  behind: 'behind:new',
-  later: 'later:new(early:old late:new)',
-  ready: 'ready:new(only:old)',
-  resumed: 'resumed:new(prompt:old)',
-  outer: 'outer:new(inner:new(left:old right:new))',
-  owner: 'owner:new(shared:new)',
-  guest: 'guest:new(shared:new)',
-  failed: 'failed:new(fine:old broken:new)',
-  tolerant: 'tolerant:new(failed cancelled rest:new)',
-};
-
-/** Each job that was open, with the step that it runs. */
-const STEPS = [
-  ...['open', 'leased', 'behind', 'late', 'right', 'shared', 'broken', 'rest'].map(
-    (it) => `${it} 0`,
-  ),
-  ...['partly', 'ready', 'resumed', 'inner', 'outer'].map((it) => `${it} 1`),
-  ...['owner', 'guest', 'failed', 'tolerant'].map((it) => `${it} 1`),
-  'later 2',
-];
+/** The other jobs that were open. */
+const OTHERS = ['behind', 'late', 'leased', 'open', 'rest', 'right', 'shared'];
 
 /** At the time of the recording, on nodes with authentication. */
 export async function expectHeld(client: HttpClient, state: Version7State): Promise<void> {
   const { namespace, scoped } = state;
   const admin = connect(client, await sign({ role: 'admin' }));
-  for (const { ids } of state.pipelines) {
-    expect(await statusesOf(admin, ids)).toMatchObject({
-      partly: waitingAt(1, { total: 3, completed: 1, waiting: 1, running: 1 }),
-      later: waitingAt(2, { total: 1, waiting: 1 }),
-      ready: { state: 'waiting', step: 1 },
-      resumed: { state: 'running', step: 1 },
-      outer: waitingAt(1, { total: 1, waiting: 1 }),
-      guest: waitingAt(1, { total: 1, waiting: 1 }),
-      failed: { state: 'failed', failedWith: 'child' },
-      tolerant: waitingAt(1, { total: 3, failed: 1, cancelled: 1, waiting: 1 }),
-      cancelled: { state: 'cancelled' },
-    });
-  }
-  expect(await partitionsTaken(admin, `${namespace}.steps`, 'partly')).toEqual([]);
+  for (const { ids } of state.pipelines)
+    await expect
+      .poll(() => statusesOf(admin, ids))
+      .toMatchObject({
+        ...Object.fromEntries(
+          OPEN.filter((it) => it in ids).map((it) => [it, { state: 'failed' }]),
+        ),
+        resumed: { state: 'running' },
+        failed: { state: 'failed' },
+        cancelled: { state: 'cancelled' },
+      });
   for (const { ids } of state.largeJobs) {
     expect(await statusesOf(admin, ids)).toMatchObject({
       completed: { state: 'completed', result: LARGE },
@@ -149,7 +136,7 @@ export async function expectFinished(client: HttpClient, state: Version7State): 
     .toMatchObject([{ id: jobId, state: 'completed' }]);
 }
 
-/** Each open step runs once, and no other. */
+/** No step of a pipeline runs, and each other job runs once. A retry gives the pipeline that had failed its dead letter too. */
 async function expectPipelines(queen: Queen, { queue, ids }: Pipelines): Promise<void> {
   expect(await queen.job(ids['failed']!).retry()).toBe(true);
   const ran: string[] = [];
@@ -157,17 +144,22 @@ async function expectPipelines(queen: Queen, { queue, ids }: Pipelines): Promise
     .queue<Plan>(queue)
     .group(GROUP)
     .each()
-    .consume((message, context) => {
-      ran.push(`${message.data.name} ${context.step}`);
-      return runStep('new', queue, message.data, context);
-    });
-  for (const [name, result] of Object.entries(RESULTS))
-    expect(await queen.job(ids[name]!).result()).toBe(padded(result));
-  await expect.poll(async () => (await queen.admin.getQueueDepth(queue, GROUP)).pending).toBe(0);
+    .consume(({ data }) => void ran.push(data.name));
+  await expect
+    .poll(() => queen.countJobs({ queue }), POLL)
+    .toMatchObject({ waiting: 0, running: 0 });
   await worker.close();
-  expect(ran.toSorted()).toEqual(STEPS.toSorted());
-  if (!queue.includes('sealed'))
-    expect(ran.indexOf('behind 0')).toBeGreaterThan(ran.indexOf('partly 1'));
+  expect(ran.toSorted()).toEqual(OTHERS);
+
+  const { rows } = await queen.listJobs({ queue });
+  const nameOf = (id: string) => rows.find((it) => it.id === id)?.partition;
+  const { messages } = await queen.queue<Plan>(queue).dlq().get();
+  const letters = messages.flatMap(({ data, errorMessage }) => {
+    const json = errorMessage.split('\n--- data ---\n')[1];
+    const { stepState, children } = JSON.parse(json ?? '{}');
+    return json ? [[data.name, [stepState.trim(), children.map(nameOf).join(' ')]]] : [];
+  });
+  expect(Object.fromEntries(letters)).toEqual(LETTERS);
 }
 
 /** Each job gets its payload and the results of its dependencies, also one that had failed with a dependency. */

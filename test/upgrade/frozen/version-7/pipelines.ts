@@ -1,8 +1,7 @@
-// Open pipelines. The release's SDK runs their first steps, and the current one runs the rest.
-// A job's payload is its plan, and its result names every job below it with the build that completed that.
+// Open pipelines. The release's SDK runs their first steps, and the current build makes dead letters of them.
+// A job's payload is its plan.
 
 import assert from 'node:assert/strict';
-import type * as Sdk from '@queen-ts/client';
 import { eventually } from '../../../support/eventually.ts';
 import { connect, HOUR_SECONDS } from '../version-5.ts';
 import type { Place } from '../version-5.ts';
@@ -47,12 +46,12 @@ const PLANS: readonly Plan[] = [
 const RUN = ['done', 'early', 'later', 'only', 'prompt', 'inner', 'left', 'fine'];
 
 /** The padded form of a result. */
-export function padded(text: string): string {
+function padded(text: string): string {
   return text.padEnd(PADDED_LENGTH);
 }
 
-/** Runs one step of a plan. Its result is `name:build(children's results or ends, of all steps)`. */
-export function runStep(build: string, queue: string, data: Plan, context: Sdk.HandlerContext) {
+/** Runs one step of a plan. Its result is `name:old(children's results or ends, of all steps)`. */
+function runStep(queue: string, data: Plan, context) {
   const { step, state = '', results, errors, waitFor } = context;
   const ends = results.map((result, i) => errors[i]?.state ?? result);
   const seen = [state, ...ends].join(' ').split(/ +/).join(' ').trim();
@@ -60,7 +59,7 @@ export function runStep(build: string, queue: string, data: Plan, context: Sdk.H
     return { queue, group: GROUP, partition: payload.name, key: payload.key, payload };
   });
   if (children) return waitFor(children, { state: padded(seen), onFailure: data.onFailure });
-  return padded(`${data.name}:${build}${seen && `(${seen})`}`);
+  return padded(`${data.name}:old${seen && `(${seen})`}`);
 }
 
 /** Fills a queue, in whichever mode its group is. */
@@ -71,7 +70,7 @@ export async function populatePipelines(place: Place, queue: string): Promise<Pi
     at(name)
       .each()
       .limit(1)
-      .consume(({ data }, context) => runStep('old', queue, data, context));
+      .consume(({ data }, context) => runStep(queue, data, context));
   const take = (name: string) =>
     eventually(`the job ${name}`, async () => {
       const query = { consumerGroup: GROUP, batch: 1, leaseSeconds: HOUR_SECONDS };

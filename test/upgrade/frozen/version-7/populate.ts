@@ -43,6 +43,7 @@ export interface Version7State {
 export async function populateVersion7(
   place: Place,
   kafka: RawClient,
+  clusterVersion: number,
 ): Promise<Omit<Version7State, 'scoped'> & { reads: Omit<Read, 'response'>[] }> {
   const { client, namespace } = place;
   const named = (name: string): string => `${namespace}.${name}`;
@@ -54,7 +55,9 @@ export async function populateVersion7(
     await write(client, 'PUT', `/api/v1/consumer-groups/${GROUP}/queues/${queue}/mode`, body);
   }
   const pipelines = await Promise.all(
-    ['steps', 'sealed-steps'].map((name) => populatePipelines(place, named(name))),
+    (clusterVersion <= 8 ? ['steps', 'sealed-steps'] : []).map((name) =>
+      populatePipelines(place, named(name)),
+    ),
   );
   const largeJobs = await Promise.all(
     ['large-jobs', 'sealed-large'].map((name) => populateLargeJobs(place, named(name))),

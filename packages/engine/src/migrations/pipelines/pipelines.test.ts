@@ -106,7 +106,7 @@ describe.each(['ordered', 'pop'])('in %s mode, a pipeline', (mode) => {
     const { suspend, asPipeline, pass, letters, pop, ack } = start(mode);
     suspend('a');
     ack(pop('children'));
-    pass(0.1);
+    pass(3);
     asPipeline('a');
     expect(pop()).toBeUndefined();
     pass();
@@ -120,7 +120,7 @@ describe.each(['ordered', 'pop'])('in %s mode, a pipeline', (mode) => {
     const { suspend, asPipeline, pass, letters, pop, ack, find } = start(mode);
     suspend('a');
     ack(pop('children'));
-    pass(0.1);
+    pass(3);
     const message = pop();
     asPipeline('a');
     pass(10);
@@ -156,7 +156,9 @@ test('a long state is kept whole, and neither the notice nor the record has it',
   expect(letters()).toEqual([{ ...LETTER, stepState }]);
   const notice = pop('notices').data.errorMessage;
   expect(notice).toMatch(/^the broker no longer .* its children$/);
-  expect(JSON.parse(Buffer.from(withLoadedData(driver.engine.state, find('a')).error))).toBe(notice);
+  expect(JSON.parse(Buffer.from(withLoadedData(driver.engine.state, find('a')).error))).toBe(
+    notice,
+  );
 });
 
 test('a sealed state waits for its key, and stays sealed in a queue that is no longer encrypted', () => {
