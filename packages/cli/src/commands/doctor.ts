@@ -65,7 +65,7 @@ async function* examine(queen: Queen): AsyncGenerator<Row[]> {
   for (const [check, run] of Object.entries(QUEUE_CHECKS)) {
     const finding: Finding =
       obstacle === undefined
-        ? await run(queen).catch(asFinding)
+        ? await run(queen, cluster).catch(asFinding)
         : { status: 'skip', detail: obstacle };
     yield [{ check, ...finding }];
   }

@@ -112,9 +112,7 @@ function addGet(job: Command, context: CliContext): void {
           ['Waiting for', status.waitingFor],
           ['Depends on', status.dependsOn?.join(', ')],
           ['Wakes', status.wakeAt],
-          ['Parent', parentText(status)],
-          ['Step', status.step],
-          ['Children', status.children && childrenText(status.children)],
+          ['Parent', status.parent],
           ['Attempts', status.attempts],
           ['Submitted', status.submittedAt],
           ['Due', status.dueAt],
@@ -142,7 +140,7 @@ function addChanges(job: Command, context: CliContext): void {
     `queen-ts job retry ${ID}`,
   ])
     .argument('<id>', 'the id of the job', parseName)
-    .option('--dependents', 'also open the parents and dependent jobs that failed with it')
+    .option('--dependents', 'also open the dependent jobs that failed with it')
     .action((id: string, options: ConnectionOptions & { dependents?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
         const [handle, { dependents }] = [queen.job(id), options];
@@ -227,31 +225,16 @@ function addRemove(job: Command, context: CliContext): void {
     );
 }
 
-function childrenText({ total, ...counts }: NonNullable<JobStatus['children']>): string {
-  const some = Object.entries(counts).filter(([, count = 0]) => count > 0);
-  return [
-    `${total} in all`,
-    ...some.map(
-      ([state, count]) =>
-        `${count} ${state === 'leaseExpired' ? 'of the running with an expired lease' : state}`,
-    ),
-  ].join(', ');
-}
-
-function parentText({ parent, parentStep }: JobStatus): string | undefined {
-  return parentStep === undefined ? parent : `${parent} (step ${parentStep})`;
-}
-
 function stateOf({ state, leaseExpired, cancelRequested }: JobStatus): string {
   if (leaseExpired) return `${state} (lease expired)`;
   return cancelRequested ? `${state} (cancelling)` : state;
 }
 
 function repairOf(status: JobStatus): string | undefined {
-  const { id, state, failedWith, hasDependents, compensated, parent, parentStep } = status;
+  const { id, state, failedWith, hasDependents, compensated, parent } = status;
   if (state !== 'failed' || failedWith === 'dependency' || compensated) return undefined;
   // A child that a task has called runs again with its parent.
-  if (parent !== undefined && parentStep === undefined) return `queen-ts job get ${parent}`;
+  if (parent !== undefined) return `queen-ts job get ${parent}`;
   return `queen-ts job retry ${id}${hasDependents ? ' --dependents' : ''}`;
 }
 

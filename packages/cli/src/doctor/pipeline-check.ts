@@ -1,100 +1,85 @@
-// The check of `doctor` for pipelines and dependent jobs that a retry would repair.
+// The check of `doctor` for the pipelines of a cluster that still runs release 0.7.0. Later releases do not run them.
 
-import { QueenError } from '@queen-ts/client';
-import type { JobStatus, Queen } from '@queen-ts/client';
-import { isJobOpen } from '@queen-ts/client/internal';
-import { plural } from '../conventions/text.ts';
-import { warnOf } from './finding.ts';
+import type { ClusterMembers, JobState, JobStatus, Queen } from '@queen-ts/client';
+import { listOf } from '../conventions/text.ts';
 import type { Finding } from './finding.ts';
+import { newestJobs, skipIfRefused } from './job-search.ts';
 
-const PAGE_SIZE = 1000;
-const PAGES_MAX = 10;
+/** The highest cluster version that release 0.7.0 supports. */
+const LAST_VERSION_WITH_PIPELINES = 8;
 
-/** The most causes whose repair is looked into. */
-const CAUSES_MAX = 20;
+const RELEASES_WITH_PIPELINES = /^0\.[67]\./;
 
-/** It groups the newest failed jobs by the job whose retry opens them. */
-export async function checkPipelines(queen: Queen): Promise<Finding> {
-  const failed = new Map<string, JobStatus>();
-  let after: string | null = null;
-  try {
-    for (let page = 0; page === 0 || (after !== null && page < PAGES_MAX); page += 1) {
-      const { rows, nextAfter } = await queen.listJobs({
-        state: 'failed',
-        limit: PAGE_SIZE,
-        after,
-      });
-      for (const job of rows) failed.set(job.id, job);
-      after = nextAfter;
-    }
-  } catch (error) {
-    if (!(error instanceof QueenError) || isOutage(error)) throw error;
-    return { status: 'skip', detail: error.message };
+const UPGRADED: Finding = { status: 'ok', detail: 'this release runs no pipelines' };
+
+const STATES = ['running', 'waiting', 'failed'] as const;
+
+const CURE =
+  'Before the upgrade, let the open pipelines finish, and run the failed ones again with `queen-ts job retry ID`. The upgrade makes a dead letter of each open pipeline, and no retry continues one afterwards. Write new work as tasks.';
+
+const HOW_TO_LIST =
+  'Pipelines are the jobs with a `step` in `queen-ts job list --state STATE --limit COUNT -o json`.';
+
+/** A job's status in release 0.7.0. Only a pipeline has `step` and `children`. */
+interface OldStatus extends Pick<JobStatus, 'id' | 'queue' | 'state'> {
+  readonly step?: number | undefined;
+  readonly children?: Readonly<Record<JobState | 'total', number>> | undefined;
+  readonly failedWith?: 'dependency' | 'child' | undefined;
+}
+
+/** Names the pipelines that an upgrade would end. The check lists no job of an upgraded node. */
+export async function checkPipelines(queen: Queen, cluster?: ClusterMembers): Promise<Finding> {
+  const finding = cluster ? judgeByMembers(cluster) : await judgeByRelease(queen);
+  return finding ?? findPipelines(queen).catch(skipIfRefused);
+}
+
+/** Undefined if the node that was asked runs pipelines. */
+function judgeByMembers({ clusterVersion, members }: ClusterMembers): Finding | undefined {
+  const old = members.filter((it) => (it.supportedVersion ?? 0) <= LAST_VERSION_WITH_PIPELINES);
+  if (clusterVersion > LAST_VERSION_WITH_PIPELINES || old.length === 0) return UPGRADED;
+  if (old.some(({ local }) => local)) return undefined;
+  return { status: 'skip', detail: 'this node shows no pipelines: ask a member that runs 0.7.0' };
+}
+
+/** A tenant's token may not see the members, but may see the node's release. */
+async function judgeByRelease(queen: Queen): Promise<Finding | undefined> {
+  const { version } = await queen.admin.health();
+  return RELEASES_WITH_PIPELINES.test(version) ? undefined : UPGRADED;
+}
+
+async function findPipelines(queen: Queen): Promise<Finding> {
+  // By id, because a job may change its state between two lists.
+  const found = new Map<string, OldStatus>();
+  const unfinished: string[] = [];
+  for (const state of STATES) {
+    const { jobs, hasMore } = await newestJobs(queen, state);
+    for (const job of jobs) if (mayGoOn(job)) found.set(job.id, job);
+    if (hasMore) unfinished.push(`${jobs.length} ${state} jobs`);
   }
-  const problems: string[] = [];
-  const commands: string[] = [];
-  for (const [job, others] of groupByCause(failed)) {
-    if (problems.length === CAUSES_MAX) break;
-    if (!(await canRunAgain(queen, job))) continue;
-    problems.push(describe(job, others));
-    commands.push(`queen-ts job retry ${job.id} --dependents`);
-  }
-  const scope = after === null ? '' : `, among the newest ${failed.size} failed jobs`;
-  return warnOf(
-    problems,
-    `no pipeline or dependent job waits on a failure${scope}`,
-    `See why with \`queen-ts job get ID\`. Then repair each, as in \`${commands[0]}\`.`,
-  );
+  const pipelines = [...found.values()];
+  const open = pipelines.filter(({ state }) => state !== 'failed');
+  const failed = pipelines.filter(({ state }) => state === 'failed');
+  const detail = [
+    open.length > 0 && `open pipelines: ${namesOf(open)}`,
+    failed.length > 0 && `failed pipelines that a retry may continue: ${namesOf(failed)}`,
+    found.size === 0 && 'found no pipeline that an upgrade would end',
+    unfinished.length > 0 && `the search stopped after the newest ${unfinished.join(' and ')}`,
+  ]
+    .filter(Boolean)
+    .join('; ');
+  if (found.size > 0) return { status: 'warn', detail, fix: `${CURE} ${HOW_TO_LIST}` };
+  if (unfinished.length === 0) return { status: 'ok', detail };
+  return { status: 'skip', detail, fix: `Search the rest before the upgrade. ${HOW_TO_LIST}` };
 }
 
-function isOutage({ status }: QueenError): boolean {
-  return status !== undefined && status >= 500;
+/** Whether a job is a pipeline that can still complete. No retry helps once a child was cancelled or removed. */
+function mayGoOn({ step, children, failedWith }: OldStatus): boolean {
+  if (step === undefined) return false;
+  if (failedWith !== 'child' || children === undefined) return true;
+  const { waiting, running, completed, failed, total } = children;
+  return waiting + running + completed + failed === total;
 }
 
-/** The jobs to retry, each with the number of jobs that depend on it and have failed. */
-function groupByCause(failed: ReadonlyMap<string, JobStatus>): Map<JobStatus, number> {
-  const causes = new Map<JobStatus, number>();
-  const causeOf = new Map<string | undefined, JobStatus>();
-  // Oldest first: dependencies and parents are older than their jobs.
-  for (const job of [...failed.values()].toReversed()) {
-    const { id, failedWith, dependsOn = [], parent = '' } = job;
-    const dependency =
-      failedWith === 'dependency' ? dependsOn.find((it) => failed.has(it)) : undefined;
-    const pipeline = failed.get(parent)?.failedWith === 'child' ? parent : undefined;
-    const cause = causeOf.get(dependency ?? pipeline) ?? job;
-    causeOf.set(id, cause);
-    const isInside = pipeline !== undefined && causeOf.get(pipeline) === cause;
-    if (failedWith !== undefined && !isInside)
-      causes.set(cause, (causes.get(cause) ?? 0) + Number(cause !== job));
-  }
-  return causes;
-}
-
-/** No retry helps once a job that it waits for was cancelled or removed. */
-async function canRunAgain(queen: Queen, job: JobStatus): Promise<boolean> {
-  const { failedWith, children, dependsOn = [] } = job;
-  if (failedWith === 'child' && children !== undefined)
-    return (
-      children.waiting + children.running + children.completed + children.failed === children.total
-    );
-  if (failedWith === undefined) return true;
-  const states = await Promise.all(
-    dependsOn.map((id) =>
-      queen
-        .job(id)
-        .status()
-        .catch((error: QueenError) => {
-          if (error.code !== 'job_not_found') throw error;
-        }),
-    ),
-  );
-  return states.every((it) => isJobOpen(it?.state) || it?.state === 'completed');
-}
-
-function describe({ id, queue, failedWith, children }: JobStatus, others: number): string {
-  const rest = others === 0 ? '' : `, and ${plural(others, 'dependent job')} with it`;
-  if (failedWith === 'child')
-    return `pipeline ${id} of ${queue} has failed with ${children?.failed} of its ${children?.total} children${rest}`;
-  const cause = failedWith === undefined ? '' : ' with a dependency that was retried since';
-  return `job ${id} of ${queue} has failed${cause}${rest}`;
+function namesOf(jobs: readonly OldStatus[]): string {
+  return listOf(jobs.map(({ id, queue }) => `${id} of ${queue}`));
 }

@@ -1,7 +1,7 @@
 // The checks of `doctor` that find queues which can only grow, and schedules which may fire at the wrong time.
 
 import { QueenError, QUEUE_DEFAULTS } from '@queen-ts/client';
-import type { Queen, ResponseOf, ScheduleList } from '@queen-ts/client';
+import type { ClusterMembers, Queen, ResponseOf, ScheduleList } from '@queen-ts/client';
 import { hasRetention } from '@queen-ts/client/internal';
 import { fetchFlowControls, listFlowControls, pauseText } from '../commands/flow-control.ts';
 import { findQueue, listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
@@ -9,6 +9,7 @@ import { routesOf } from '../commands/routes.ts';
 import { holdText } from '../commands/why.ts';
 import { formatBytes, plural } from '../conventions/text.ts';
 import { checkStateBudget } from './budget-check.ts';
+import { checkDependencies } from './dependency-check.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkIds } from './id-check.ts';
@@ -22,8 +23,11 @@ const HELD_BYTES_MIN = 16 * 1024 * 1024;
 
 type InFlight = ResponseOf<'GET /api/v1/consumer-groups/:group/queues/:queue/inflight'>;
 
+/** `cluster` is undefined if the token may not see the members. */
+type Check = (queen: Queen, cluster?: ClusterMembers) => Promise<Finding>;
+
 /** The checks, by name. */
-export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Finding>>> = {
+export const QUEUE_CHECKS: Readonly<Record<string, Check>> = {
   state: checkStateBudget,
   retention: checkRetention,
   ids: checkIds,
@@ -38,6 +42,7 @@ export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Fin
   routes: checkRoutes,
   schedules: checkSchedules,
   pools: checkPools,
+  dependencies: checkDependencies,
   pipelines: checkPipelines,
   labels: checkLabels,
 };

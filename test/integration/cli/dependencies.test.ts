@@ -1,47 +1,42 @@
-// Pipelines and dependent jobs in `job`, `doctor` and `why`.
+// Dependent jobs and the children of tasks in `job`, `doctor` and `why`.
 
+import { task } from '@queen-ts/client';
 import { expect, test, vi } from 'vitest';
 import { startCli } from './fixture.ts';
+
+const page = task('pages', { run: () => 1 });
+const split = task('documents', { run: (_, { step }) => step.call('page', page, 1) });
 
 async function start() {
   const cli = await startCli();
   const { queen, json } = cli;
   const finding = async (name: string) => (await json('doctor')).find((it) => it.check === name);
-  const fail = async (queue: string) =>
-    queen.ack(await queen.queue(queue).batch(1).pop(), 'dlq', { error: 'no' });
+  const fail = async (queue: string, group?: string) =>
+    queen.ack(
+      await (group ? queen.queue(queue).group(group) : queen.queue(queue)).batch(1).pop(),
+      'dlq',
+      { error: 'no' },
+    );
   const reaches = (job, state: string) =>
     vi.waitFor(async () => expect((await job.status()).state).toBe(state));
-  const split = (queue: string, count: number) =>
-    queen
-      .queue(queue)
-      .limit(count)
-      .each()
-      .consume((_, { waitFor }) =>
-        waitFor(['a', 'b'].map((partition) => ({ queue: 'pages', partition, payload: 1 }))),
-      );
-  return { ...cli, finding, fail, reaches, split };
+  return { ...cli, finding, fail, reaches };
 }
 
-test('a failed pipeline is shown with its children, named by doctor, and repaired', async () => {
-  const { queen, run, json, finding, fail, reaches, split } = await start();
-  const job = await queen.queue('documents').submit(1);
-  await split('documents', 1);
-  expect(await finding('pipelines')).toMatchObject({ status: 'ok' });
-  await fail('pages');
+test('a failed child is listed under its parent, and its repair leads to that parent', async () => {
+  const { queen, run, json, finding, fail, reaches } = await start();
+  await using _worker = queen.work([split]);
+  const job = await queen.submit(split, 1);
+  await vi.waitFor(async () => expect(await json(`job list --parent ${job.id}`)).toHaveLength(1));
+  await fail('pages', 'tasks');
   await reaches(job, 'failed');
-  expect((await run(`job show ${job.id}`)).out).toMatch(
-    /Step: +1\nChildren: +2 in all, 1 waiting, 1 failed\n/,
-  );
-  expect(await json(`job list --parent ${job.id}`)).toHaveLength(2);
   const [{ id }] = await json(`job list --parent ${job.id} --state failed`);
-  const { out } = await run(`job show ${id}`);
-  expect(out).toContain(`${job.id} (step 0)`);
-  expect(out).toContain(`queen-ts job retry ${id} --dependents`);
-  const { detail, fix } = await finding('pipelines');
-  expect(detail).toBe(`pipeline ${job.id} of documents has failed with 1 of its 2 children`);
-  expect((await run(/`queen-ts (job retry.*)`/.exec(fix)![1]!)).code).toBe(0);
+  expect((await run(`job show ${id}`)).out).toMatch(
+    new RegExp(`Parent: +${job.id}\n[^]*Repair: +queen-ts job get ${job.id}\n`),
+  );
+  expect((await run(`job show ${job.id}`)).out).toContain(`queen-ts job retry ${job.id}\n`);
+  expect(await finding('dependencies')).toMatchObject({ status: 'ok' });
+  expect((await run(`job retry ${job.id}`)).code).toBe(0);
   await reaches(queen.job(id), 'waiting');
-  expect(await finding('pipelines')).toMatchObject({ status: 'ok' });
 });
 
 test('doctor names the cause of failed dependents for as long as a retry helps', async () => {
@@ -54,31 +49,35 @@ test('doctor names the cause of failed dependents for as long as a retry helps',
   await cancelled.cancel();
   await fail('q');
   await reaches(c, 'failed');
-  expect(await finding('pipelines')).toMatchObject({
+  expect(await finding('dependencies')).toMatchObject({
     detail: `job ${a.id} of q has failed, and 2 dependent jobs with it`,
     fix: expect.stringContaining(`queen-ts job retry ${a.id} --dependents`),
   });
   expect((await run(`job retry ${b.id}`)).error).toContain('retry that one with --dependents');
   expect((await run(`job retry ${a.id}`)).out).toContain(`${a.id} --dependents`);
-  expect((await finding('pipelines')).fix).toContain(b.id);
+  expect((await finding('dependencies')).fix).toContain(b.id);
   expect((await run(`job retry ${a.id} --dependents`)).code).toBe(0);
   await reaches(c, 'waiting');
   expect((await run(`job retry ${cancelled.id} --dependents`)).code).toBe(4);
 });
 
 test.each(['ordered', 'pop'])('a waiting parent in %s mode shows no failure', async (mode) => {
-  const { queen, run, json, finding, split } = await start();
-  await queen.queue('documents').create();
-  if (mode === 'pop') await queen.queue('documents').setMode('pop');
-  await queen.queue('documents').submit(1, { partition: 'a' });
-  await split('documents', 1);
-  for (const check of ['failures', 'caps', 'pauses', 'pipelines'])
+  const { queen, run, json, finding } = await start();
+  const parent = task('documents', {
+    partition: () => 'a',
+    ordered: mode === 'ordered',
+    run: (_, { step }) => step.call('page', page, 1),
+  });
+  await using _worker = queen.work([parent]);
+  const job = await queen.submit(parent, 1);
+  await vi.waitFor(async () => expect((await job.status()).waitingFor).toBe('step'), 10_000);
+  for (const check of ['failures', 'caps', 'pauses', 'dependencies', 'pipelines'])
     expect(await finding(check)).toMatchObject({ status: 'ok' });
-  expect(await json('why documents a')).toMatchObject({
+  expect(await json('why documents a --group tasks')).toMatchObject({
     reason: 'children',
     failures: { failed: 0, expired: 0 },
   });
-  expect((await run('why documents a')).out).not.toContain('Until');
+  expect((await run('why documents a --group tasks')).out).not.toContain('Until');
 });
 
 test('job submit --follow-up adds one run to the open job of its key', async () => {
