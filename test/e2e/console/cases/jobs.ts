@@ -110,46 +110,35 @@ export function jobCases(scene: () => Scene): void {
     expect(await queen.countJobs()).toMatchObject({ waiting: 1, cancelled: 1, failed: 1 });
   });
 
-  test('draws a pipeline on a phone with its failure first, and repairs it from there', async () => {
-    const claims = { role: 'admin', tenant: 'pipelines' };
+  test('follows a child to the task that has called it', async () => {
+    const claims = { role: 'admin', tenant: 'children' };
     const queen = scene().connect(claims);
-    const work = (queue: string, count: number, handler) =>
-      queen.queue(queue).limit(count).each().consume(handler);
-    await queen.queue('lines').config({ retryLimit: 0 }).create();
-    const job = await queen.queue('documents').submit(1, { partition: 'doc-7' });
-    const children = (queue: string, length: number) =>
-      Array.from({ length }, (_, n) => ({ queue, partition: `${queue}-${n}`, payload: n }));
-    await work('documents', 1, (_, { waitFor }) => waitFor(children('covers', 1)));
-    await work('covers', 1, () => 'cover.png');
-    await work('documents', 1, (_, { waitFor }) => waitFor(children('pages', 14)));
-    await work('pages', 14, ({ data }, { waitFor }) =>
-      data === 1 ? waitFor(children('lines', 2)) : { words: 300 },
-    );
-    await work('lines', 2, ({ data }) => {
-      if (data === 0) throw new Error(hostile('unreadable'));
-    });
-    await expect(job.result()).rejects.toThrow('its child');
+    const cover = task('cover', { run: () => 'cover.png' });
+    const book = task('book', { run: (_, { step }) => step.call('draw', cover, 1) });
+    await using _worker = queen.work([book, cover]);
+    const job = await queen.submit(book, 1);
+    await job.result();
+    const [child] = (await queen.listJobs({ parent: job.id })).rows;
+    const page = await scene().open(`${at('jobs')}?job=${child!.id}`, { token: tokenOf(claims) });
+    const drawer = page.locator('dialog.drawer');
+    await expectText(drawer, 'Called by');
+    await link(drawer, job.id).click();
+    await expectText(page.getByRole('list', { name: 'Timeline' }), /draw .*"cover.png"/);
+  });
 
-    const viewport = { width: 390, height: 800 };
-    const address = `${at('jobs')}?job=${job.id}`;
-    const page = await scene().open(address, { token: tokenOf(claims), viewport });
-    const tree = page.getByLabel('Pipeline');
-    await expectText(
-      tree,
-      /^failed .* Step 1 13 completed, 1 failed failed .*pages-1 .* Step 0 .* failed .*lines-0 unreadable<script>.*lines-1 .*pages-13/,
-    );
-    await button(tree, 'Show more children').click();
-    await expectText(tree, /Step 0 completed .*"cover.png" Step 1 .*pages-13/);
-    expect(await tree.evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
-
-    const [line] = (await queen.listJobs({ queue: 'lines', state: 'failed' })).rows;
-    await link(tree, line!.id).click();
-    await expectText(tree.locator('[aria-current]'), 'lines-0');
+  test('retries a job with its dependents by default', async () => {
+    const claims = { role: 'read-write', tenant: 'dependents' };
+    const queen = scene().connect(claims);
+    const first = await queen.queue('reports').submit(1);
+    const mail = await queen.queue('mails').submit(2, { dependsOn: [first] });
+    await queen.ack(await queen.queue('reports').pop(), 'dlq');
+    await expect(mail.result()).rejects.toThrow('its dependency');
+    const page = await scene().open(`${at('jobs')}?job=${first.id}`, { token: tokenOf(claims) });
     await button(page.locator('dialog.drawer'), 'Retry job').click();
     const dialog = page.getByRole('dialog', { name: 'Retry job' });
     expect(await dialog.getByRole('radio', { name: 'With dependents' }).isChecked()).toBe(true);
     await button(dialog, 'Retry job').click();
-    await expectText(tree, /^waiting .* 13 of 14 children completed/);
+    await expect.poll(() => mail.status(), POLL).toMatchObject({ state: 'waiting' });
   });
 
   test('removes the records of finished jobs after a confirmation', async () => {

@@ -32,31 +32,15 @@ export function truthCases(scene: () => Scene): void {
     await expectText(rowsOf(page, 'Messages'), '0 Passed');
   });
 
-  test('shows a child that keeps failing, and retries no parent whose child was cancelled', async () => {
-    const { queen, open } = inTenant(scene(), 'cancelled-child');
+  test('shows that a job waits for its next attempt', async () => {
+    const { queen, open } = inTenant(scene(), 'next-attempt');
     await queen
       .queue('pages')
       .config({ backoffMs: [3_600_000] })
       .create();
-    const job = await queen.queue('documents').submit(1);
-    const children = times(12, (n) => ({ queue: 'pages', partition: `page-${n}`, payload: n }));
-    await queen
-      .queue('documents')
-      .limit(1)
-      .each()
-      .consume((_, { waitFor }) => waitFor(children));
-    await queen.ack(await queen.queue('pages').partition('page-0').pop(), 'failed');
-    const page = await open(`${at('jobs')}?job=${job.id}`);
-    await expectText(
-      page.getByLabel('Pipeline'),
-      /Step 0 12 waiting waiting \S+ pages \/ page-0 Waits for attempt 2/,
-    );
-    const [child] = (await queen.listJobs({ partition: 'page-0' })).rows;
-    await queen.job(child!.id).cancel();
-    await button(page.locator('dialog.drawer'), 'Retry job').click();
-    const dialog = page.getByRole('dialog', { name: 'Retry job' });
-    await button(dialog, 'Retry job').click();
-    await expectText(dialog, /Nothing was retried.*a child that cannot run again/);
+    await queen.queue('pages').submit(1);
+    await queen.ack(await queen.queue('pages').pop(), 'failed');
+    await expectText(rowsOf(await open(at('jobs')), 'Jobs'), 'Waits for attempt 2');
   });
 
   test('reports a dropped timer, a run by hand, and toasts in front of a drawer', async () => {

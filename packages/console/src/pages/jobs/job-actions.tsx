@@ -16,9 +16,9 @@ const KINDS = [
     done: 'Retried',
     appliesTo: ({ state, compensated }: JobStatus) => state === 'failed' && !compensated,
     effect:
-      'A retried job goes to the end of its partition, and runs again. Of a pipeline, only the failed children do, and a task goes on at the failed step.',
+      'A retried job goes to the end of its partition, and runs again. A task goes on at the failed step.',
     obstacle:
-      'had no dead letter to replay, a failed dependency, a child that cannot run again, or the key of an open job',
+      'had no dead letter to replay, a failed dependency, or the key of an open job',
   },
   {
     method: 'cancel',
@@ -34,7 +34,7 @@ const KINDS = [
 type Kind = (typeof KINDS)[number];
 
 const REACHES = {
-  dependents: ['With dependents', 'Parents and dependent jobs that failed with it run again too.'],
+  dependents: ['With dependents', 'Dependent jobs that failed with it run again too.'],
   alone: ['Alone', 'The jobs that failed with it stay failed.'],
 } as const;
 

@@ -1,4 +1,4 @@
-// Everything about one job, with its pipeline or timeline, and the jobs that it depends on.
+// Everything about one job, with its timeline and the jobs that it depends on.
 
 import type { JobStatus } from '@queen-ts/client';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
@@ -18,7 +18,6 @@ import { Headers } from '../headers.tsx';
 import { findJob } from './find-job.ts';
 import { JobActions } from './job-actions.tsx';
 import { durationOf, JobLink, Progress, State, Summary } from './job-values.tsx';
-import { PipelineTree } from './pipeline-tree.tsx';
 import { Timeline } from './timeline.tsx';
 
 const DEPENDENCY_COLUMNS: readonly Column<{ id: string; job: JobStatus | null }>[] = [
@@ -65,7 +64,6 @@ function Details({ job, nowMs }: { readonly job: JobStatus; readonly nowMs: numb
           <Text>{error}</Text>
         </Notice>
       )}
-      {(job.step ?? job.parentStep) !== undefined && <PipelineTree job={job} />}
       {Boolean(job.historyLength) && <Timeline key={job.id} job={job} nowMs={nowMs} />}
       <Facts
         of={{
@@ -76,7 +74,7 @@ function Details({ job, nowMs }: { readonly job: JobStatus; readonly nowMs: numb
           ),
           Group: group && <NameLink href={links.group(group, queue)}>{group}</NameLink>,
           Key: key && <Id>{key}</Id>,
-          'Called by': job.parent && job.parentStep === undefined && <JobLink id={job.parent} />,
+          'Called by': job.parent && <JobLink id={job.parent} />,
           Progress: job.progress !== undefined && <Progress job={job} />,
           Attempts: job.attempts,
           Submitted: job.submittedAt && <Time value={job.submittedAt} />,

@@ -61,7 +61,7 @@ export function Progress({ job: { progress, state } }: Props): ReactNode {
 
 /** The one thing that matters most in the job's state. */
 export function Summary({ job }: Props): ReactNode {
-  const { state, waitingFor, error, result, attempts = 0, step = 0 } = job;
+  const { state, waitingFor, error, result, attempts = 0 } = job;
   if (waitingFor === 'delay')
     return (
       <span className="muted">
@@ -70,12 +70,6 @@ export function Summary({ job }: Props): ReactNode {
     );
   if (waitingFor === 'dependencies')
     return <span className="muted">Depends on {plural(job.dependsOn?.length ?? 0, 'job')}</span>;
-  if (waitingFor === 'children')
-    return (
-      <span className="muted">
-        {job.children?.completed} of {job.children?.total} children completed
-      </span>
-    );
   if (waitingFor === 'step')
     return (
       <span className="muted">
@@ -93,8 +87,8 @@ export function Summary({ job }: Props): ReactNode {
         <Text>{error}</Text>
       </span>
     );
-  // A pipeline or a task is in its first attempt between its steps.
-  if (state === 'waiting' && attempts > Math.min(step + (job.historyLength ?? 0), 1))
+  // A task is in its first attempt between its steps.
+  if (state === 'waiting' && attempts > Math.min(job.historyLength ?? 0, 1))
     return <span className="toned warning">Waits for attempt {attempts + 1}</span>;
   return result === undefined ? <Progress job={job} /> : <JsonPreview value={result} />;
 }

@@ -112,7 +112,7 @@ test('reports no growing lag for a queue that only Kafka groups read', () => {
   ]);
 });
 
-test('reports no growing lag for pipelines that wait for their children', () => {
+test('reports no growing lag for jobs that wait for their children', () => {
   const rates = { queues: [{ queue: 'orders', pending: 60, pendingChange: 60, lagSeconds: 60 }] };
   expect(titlesFor({ lagSeconds: 60, lagWithoutParentsSeconds: 0 }, rates as QueueRates)).toEqual(
     [],

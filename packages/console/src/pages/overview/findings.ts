@@ -244,7 +244,7 @@ function isLeftToKafka(
   return groups.length === total || groups.some((it) => it.lagSeconds < lagSeconds);
 }
 
-/** The largest lag of a queue's groups without pipelines that wait for their children. Undefined if it has none of those. */
+/** The largest lag of a queue's groups without the jobs that wait for their children. Undefined if it has none of those. */
 function lagWithoutParents(consumers: ConsumerList | undefined, queue: string): number | undefined {
   const groups = consumers?.groups.filter((it) => it.queue === queue) ?? [];
   return groups.some((it) => it.lagWithoutParentsSeconds !== undefined)
