@@ -1,5 +1,5 @@
 // What jobs cost: their rate beside BullMQ's with both brokers syncing every write, their time on the core thread
-// beside a plain message's, the time to a result, waiting calls, the memory of records, and pipelines.
+// beside a plain message's, the time to a result, waiting calls, and the memory of records.
 // One process holds the callers and the worker.
 
 import { join } from 'node:path';
@@ -26,9 +26,6 @@ const RATE = 'jobs with results (1/s)';
 const CORE = 'core thread for each (µs)';
 const LATENCY = 'return to result ÷ push, p50';
 
-/** The children of one pipeline. */
-const CHILDREN = 100;
-
 /** Each entity has a partition. In a pool they belong to keys. With limits, the worker does not prefetch. */
 const ENTITIES = 100_000;
 const POOL = { keys: 1000, limits: { perKey: { concurrency: 10 } } };
@@ -49,38 +46,26 @@ export const benchmark = defineBenchmark({
       'pool',
       'limits',
       'bullmq',
-      'pipeline',
       'latency',
       'waits',
-      'parents',
       'memory',
     ]),
     callers: whole(1000, 'jobs that are open at once'),
     concurrency: whole(100, 'handlers of the worker'),
     seconds: whole(5, 'length of each measurement'),
     waits: whole(10_000, 'calls of result() that wait'),
-    parents: whole(100_000, 'parents that wait for a child'),
     records: whole(10_000_000, 'finished jobs whose memory and reads are measured'),
   },
-  quick: '--seconds=1 --callers=200 --waits=100 --parents=100 --records=1000',
-  measure: async (
-    run,
-    { only, callers, concurrency, seconds, warmupSeconds, waits, parents, records },
-  ) => {
-    const rate = async (
-      stage: Stage,
-      start: Start,
-      name = RATE,
-      jobsPerCall = 1,
-    ): Promise<Values> => {
+  quick: '--seconds=1 --callers=200 --waits=100 --records=1000',
+  measure: async (run, { only, callers, concurrency, seconds, warmupSeconds, waits, records }) => {
+    const rate = async (stage: Stage, start: Start, name = RATE): Promise<Values> => {
       const call = await start(stage, concurrency);
-      const open = Math.ceil(callers / jobsPerCall);
-      if (warmupSeconds > 0) await load(call, open, warmupSeconds);
+      if (warmupSeconds > 0) await load(call, callers, warmupSeconds);
       const pid = stage.nodes[0]?.pid;
       const coreUs = (): number => (pid === undefined ? NaN : threadUse(pid)['core']! * 1e6);
       const startUs = coreUs();
-      const { latenciesMs, elapsedMs } = await load(call, open, seconds);
-      const count = latenciesMs.length * jobsPerCall;
+      const { latenciesMs, elapsedMs } = await load(call, callers, seconds);
+      const count = latenciesMs.length;
       return {
         [name]: (count * 1000) / elapsedMs,
         ...(pid !== undefined && { [CORE]: (coreUs() - startUs) / count }),
@@ -97,10 +82,6 @@ export const benchmark = defineBenchmark({
       entities: (stage) => rate(stage, (it, n) => startEntities(it, n)),
       pool: (stage) => rate(stage, (it, n) => startEntities(it, n, {})),
       limits: (stage) => rate(stage, (it, n) => startEntities(it, n, POOL.limits)),
-      pipeline: async (stage) =>
-        stage.isOwnBuild ? rate(stage, startPipeline, RATE, CHILDREN) : undefined,
-      parents: async (stage) =>
-        stage.isOwnBuild ? waitingParents(stage, parents, seconds) : undefined,
       bullmq: async (stage) =>
         stage.isOwnBuild ? rate(stage, startBullMq).catch(unlessNotInstalled) : undefined,
       latency: (stage) => latency(stage, seconds),
@@ -119,8 +100,6 @@ export const benchmark = defineBenchmark({
     run.ratio(RATE, ['pool', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['limits', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['batched', 'bullmq']);
-    run.ratio(RATE, ['pipeline', 'bullmq']);
-    run.ratio(RATE, ['pipeline', 'queen'], atLeast(0.8));
     run.ratio(CORE, ['queen', 'plain'], atMost(1.5));
     run.targetAgainst('plain', CORE, atMost(0.8));
     run.targetAgainst('latency', LATENCY, atMost(1));
@@ -218,51 +197,6 @@ async function startEntities(stage: Stage, concurrency: number, limits?: object)
     const partition = `c${entity % POOL.keys}/e${entity}`;
     return (await queue().submit(data, { partition, keep })).result();
   };
-}
-
-/** The children are the jobs of {@link startQueen}. Their parents are in an ordered queue, each in a partition of its own. */
-async function startPipeline(stage: Stage, concurrency: number): Promise<Call> {
-  const { queen, queue } = await connect(stage, await stage.node());
-  const keep = `${KEEP_SECONDS}s`;
-  const parents = (): Sdk.QueueBuilder<Data> => queen.queue<Data>('parents');
-  void queue()
-    .concurrency(concurrency)
-    .each()
-    .consume(({ data }) => data.n + 1);
-  void parents()
-    .concurrency(concurrency)
-    .each()
-    .consume(({ data }, { step, results, waitFor }) => {
-      if (step > 0) return results.length === CHILDREN && new Set(results).size === 1 && results[0];
-      const child = { queue: 'jobs', group: 'workers', payload: data, keep };
-      return waitFor(Array.from({ length: CHILDREN }, () => child));
-    });
-  return async (data) => (await parents().submit(data, { partition: data.n, keep })).result();
-}
-
-/** Two nodes hold as many jobs, and are measured at the same time. On the first, half of them are parents that wait. */
-async function waitingParents(stage: Stage, count: number, seconds: number): Promise<Values> {
-  const nodes = [await stage.node(), await stage.node()];
-  for (const [i, node] of nodes.entries()) {
-    const { queen } = await connect(stage, node);
-    const queue = (): Sdk.QueueBuilder => queen.queue('parents');
-    let left = count * (i + 1);
-    await inParallel(1000, async () => {
-      while (left > 0) await queue().submit(1, { partition: left-- % count });
-    });
-    if (i > 0) continue;
-    const worker = queue()
-      .concurrency(100)
-      .each()
-      .consume((_, { waitFor }) => waitFor([{ queue: 'unread', payload: 1 }]));
-    while ((await queen.countJobs({ queue: 'unread' })).waiting < count) await delay(100);
-    await worker.close();
-  }
-  await delay(seconds * 1000);
-  const meters = nodes.map((node) => cpuMeter([node]));
-  await delay(seconds * 1000);
-  const [busy, idle] = meters.map((cpuUs) => cpuUs() / (seconds * 1e4));
-  return { 'CPU of an idle node (%)': idle!, 'CPU above that (%)': [busy! - idle!, atMost(1)] };
 }
 
 /** A plain message in place of the job. The handler gives the result to the caller within the process. */

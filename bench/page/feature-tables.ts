@@ -16,7 +16,6 @@ export const FEATURE_TABLES: Record<string, Table> = {
       'Ordered, with a partition for each of 100,000 entities': jobs('entities'),
       'The same in a pool': jobs('pool'),
       'The same in a pool that limits concurrency, without prefetch': jobs('limits'),
-      'Children of pipelines of 100': jobs('pipeline'),
     },
   ],
   python: [
