@@ -17,8 +17,7 @@ const KINDS = [
     appliesTo: ({ state, compensated }: JobStatus) => state === 'failed' && !compensated,
     effect:
       'A retried job goes to the end of its partition, and runs again. A task goes on at the failed step.',
-    obstacle:
-      'had no dead letter to replay, a failed dependency, or the key of an open job',
+    obstacle: 'had no dead letter to replay, a failed dependency, or the key of an open job',
   },
   {
     method: 'cancel',
