@@ -1,4 +1,4 @@
-// No route and no setting of the last release has disappeared.
+// No route and no setting of the last release has disappeared without an upgrade step.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,12 +9,18 @@ import { httpSurface } from './surface/http-surface.ts';
 import { readSurface, removedFrom } from './surface/surface.ts';
 
 /** What the changelog's upgrade steps name as removed. */
-const REMOVED: readonly string[] = [];
+const REMOVED = [
+  /POST \/api\/v1\/jobs\/\{\}\/children/,
+  /^GET \/api\/v1\/jobs\/\{\}\/results .*(step|stepState|errors(\[].*)?)$/,
+  /^\w+ \/api\/v1\/jobs\S* response 200: (jobs\[]\.|job\.)?(children(\.\w+)?|step|parentStep|\w+=child(ren)?)$/,
+];
 
 it('has the routes and settings of the last release @slow', () => {
   const file = join(recordingsOf(RELEASES.at(-1)!), 'surface.json');
   const released = JSON.parse(readFileSync(file, 'utf8'));
-  expect(removedFrom(released, readSurface(CURRENT)).toSorted()).toEqual(REMOVED.toSorted());
+  const removed = removedFrom(released, readSurface(CURRENT));
+  expect(removed.filter((name) => !REMOVED.some((it) => it.test(name)))).toEqual([]);
+  expect(REMOVED.filter((it) => !removed.some((name) => it.test(name)))).toEqual([]);
 });
 
 describe('the comparison', () => {

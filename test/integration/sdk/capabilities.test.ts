@@ -8,7 +8,7 @@ test('the broker lists its capabilities', async () => {
   const { broker, queen } = await scene();
   expect(await (await broker.fetch('/api/v1/capabilities')).json()).toEqual({
     clusterVersion: CLUSTER_VERSION_MAX,
-    capabilities: expect.arrayContaining(['delayedPushes', 'jobs', 'pipelines']),
+    capabilities: expect.arrayContaining(['delayedPushes', 'jobs']),
   });
   expect(await queen.admin.hasCapability('presets')).toBe(true);
   expect(await queen.admin.hasCapability('unknown')).toBe(false);

@@ -1,4 +1,4 @@
-// What a cluster can do, by the names that clients read. A released name is never removed or renamed.
+// What a cluster can do, by the names that clients read. A released name goes only with its feature.
 
 import { CLUSTER_VERSION_MIN } from './feature.ts';
 
@@ -86,7 +86,6 @@ const BASE_CAPABILITIES = [
   'assignmentEpochs',
   'missingDependencies',
   'pools',
-  'pipelines',
   'sealedTexts',
   'partitionRemovals',
   'pausedKeys',
