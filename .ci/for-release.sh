@@ -18,7 +18,7 @@ FOR_RELEASE=(
   # The document service, with three nodes, PostgreSQL, Python and Chromium.
   test/e2e/examples/documents.long.test.ts
   # Requests at their limits.
-  test/integration/jobs/pipelines-full.long.test.ts
+  test/integration/tasks/full-backlog.long.test.ts
   test/fuzz/limits.long.test.ts
   test/fuzz/limits-alone.long.test.ts
   # An exception in every route and background job. Shorter files test the guard against them.

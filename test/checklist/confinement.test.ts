@@ -328,16 +328,12 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     let own;
     /** Random fields can spoil the one request that would be accepted, so a route gets further rounds until one is. */
     function* attemptsAt({ id, schema }) {
-      for (let round = 0; round < 4 && !accepted.has(id); round += 1) {
+      for (let round = 0; round < 4 && !accepted.has(id); round += 1)
         yield* makersOf(dice, '', schema);
-        // In an ordered group, a child in Eve's only partition would be behind its parent.
-        if (id === 'submitJobChildren')
-          yield (texts) => ({ jobId: texts.jobId[0], body: { children: [] } });
-      }
     }
     // The first pop can decide how a group starts, so Eve pops before Bob has.
     for (const route of [ROUTES.find(({ id }) => id === 'popPartition')!, ...PAUSES_LAST]) {
-      const needsJob = ['completeJob', 'submitJobChildren', 'sendJobEvent'].includes(route.id);
+      const needsJob = ['completeJob', 'sendJobEvent'].includes(route.id);
       if (needsJob) own = await runningJob(eve);
       for (const make of attemptsAt(route)) {
         // With all of Bob's names at once, only the grants keep a request from working.

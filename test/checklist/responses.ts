@@ -64,7 +64,7 @@ export async function responsesOf(fetchPath, firstTenant: number): Promise<Recor
   );
   for (const mode of ['ordered', 'pop']) {
     const send = nextSender();
-    await runWidePipelines(mode, async (name, ...call) =>
+    await runWideCalls(mode, async (name, ...call) =>
       JSON.parse(await record(send, `${name}, in ${mode} mode`, call)),
     );
   }
@@ -80,7 +80,7 @@ function byPartition(text: string): string {
 }
 
 /** Requests for many partitions at once, which take packed forms between threads and members. */
-async function runWidePipelines(mode: string, ask): Promise<void> {
+async function runWideCalls(mode: string, ask): Promise<void> {
   const jobOf = (queue, partition) => {
     return { queue, group: 'g', partition, id: `${queue}-${partition}`, payload: partition };
   };
@@ -92,8 +92,9 @@ async function runWidePipelines(mode: string, ask): Promise<void> {
   await ask('set the mode', 'PUT', '/consumer-groups/g/queues/q/mode', { mode });
   await ask('submit parents', 'POST', '/jobs', { jobs: PARTITIONS.map((it) => jobOf('q', it)) });
   for (const { jobId, leaseId, partition } of await pop('pop parents', 'q')) {
-    const children = [jobOf('c', partition)];
-    await ask(`step of ${partition}`, 'POST', `/jobs/${jobId}/children`, { leaseId, children });
+    const entries = [{ kind: 'call', name: 'child', job: jobOf('c', partition) }];
+    const jobs = [{ id: jobId, leaseId, entries, suspend: true }];
+    await ask(`step of ${partition}`, 'POST', '/jobs/steps', { jobs });
   }
   const items = PARTITIONS.map((partition) => {
     return { queue: 'c', partition, transactionId: 'plain', payload: 1, headers: { a: partition } };

@@ -46,15 +46,14 @@ export const JOBS: Section = {
       '§29 a job waits for its children, and is delivered again with their results',
       async (scene) => {
         const id = await submit(scene);
-        const children = [{ queue: scene.queue, partition: 'child', payload: 2 }];
+        const job = { queue: scene.queue, partition: 'child', payload: 2 };
         const { leaseId } = await take(scene);
-        await scene.post(`/jobs/${id}/children`, { leaseId, children, state: 'kept' }, 201);
+        const entries = [{ kind: 'call', name: 'child', job }];
+        await scene.post('/jobs/steps', { jobs: [{ id, leaseId, entries, suspend: true }] });
         await scene.post('/ack', { ...(await take(scene)), result: 3 });
-        expect((await scene.claimLater()).messages).toMatchObject([{ jobId: id, jobStep: 1 }]);
-        expect(await scene.get(`/jobs/${id}/results`)).toEqual({
-          results: [3],
-          stepState: 'kept',
-          step: 1,
+        expect((await scene.claimLater()).messages).toMatchObject([{ jobId: id, jobStep: 2 }]);
+        expect(await scene.get(`/jobs/${id}/history`)).toMatchObject({
+          entries: [{ kind: 'call' }, { kind: 'child', state: 'completed', result: 3 }],
         });
       },
     ),

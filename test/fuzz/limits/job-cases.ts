@@ -66,28 +66,6 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
       }),
     }),
   ],
-  submitJobChildren: [
-    limitCase({
-      ...STARTED,
-      limits: {
-        count: { max: 1000, status: 413 },
-        state: { max: 56 * 1024, status: 413 },
-        progress: PROGRESS,
-        key: { max: 512, status: 400 },
-      },
-      body: (scene, sizes) => ({
-        leaseId: scene.message(0).leaseId,
-        state: scene.json(sizes.state),
-        progress: scene.json(sizes.progress),
-        children: times(sizes.count, (i) => ({
-          queue: scene.queue,
-          partition: scene.partition(i),
-          key: scene.text(sizes.key, i),
-          payload: 1,
-        })),
-      }),
-    }),
-  ],
   writeJobSteps: [
     limitCase({
       form: 'steps',
@@ -106,6 +84,29 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
               kind: 'run',
               name: scene.text(name, i),
               result: scene.json(result),
+            })),
+          },
+        ],
+      }),
+    }),
+    limitCase({
+      form: 'calls',
+      prepare: startJob,
+      limits: { count: { max: 1000, status: 400 }, key: { max: 512, status: 400 } },
+      body: (scene, { count, key }) => ({
+        jobs: [
+          {
+            id: idOf(scene),
+            leaseId: scene.message(0).leaseId,
+            entries: times(count, (i) => ({
+              kind: 'call',
+              name: 'child',
+              job: {
+                queue: scene.queue,
+                partition: scene.partition(i),
+                key: scene.text(key, i),
+                payload: 1,
+              },
             })),
           },
         ],

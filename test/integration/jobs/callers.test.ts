@@ -1,8 +1,8 @@
 // What one submitter of a job can do to, and learn from, the others.
 
 import { expect, it } from 'vitest';
+import { scene } from '../tasks/http-scene.ts';
 import { callsOf } from './over-http.ts';
-import { scene } from './pipeline-scene.ts';
 
 const granted = (s, ops) =>
   callsOf(s.fetch, {
@@ -23,15 +23,14 @@ const granted = (s, ops) =>
     }),
   });
 
-it("shows a step's state only to a caller that may consume the job", async () => {
+it('shows the steps of a job to no caller that may only submit it', async () => {
   const s = await scene('ordered');
   await s.submit('p');
-  await s.step(await s.next(), [], { state: 'secret' });
-  await s.next();
-  const resultsFor = async (ops) => (await granted(s, ops).get('/jobs/p/results')).text;
-  expect(await resultsFor(['produce'])).toBe('{"results":[],"step":1}');
-  expect(await resultsFor(['read'])).toBe('{"results":[],"step":1}');
-  expect(await resultsFor(['consume'])).toBe('{"results":[],"stepState":"secret","step":1}');
+  await s.write(await s.next(), 0, [{ kind: 'run', name: 'x', result: 'secret' }]);
+  const historyFor = (ops) => granted(s, ops).get('/jobs/p/history');
+  expect((await historyFor(['produce'])).status).toBe(403);
+  for (const op of ['read', 'consume'])
+    expect((await historyFor([op])).entries).toMatchObject([{ result: 'secret' }]);
 });
 
 it.each([

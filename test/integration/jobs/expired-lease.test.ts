@@ -27,13 +27,3 @@ test.each(['ordered', 'pop'])('an expired lease shows in %s mode', async (mode) 
   expect(await s.pop('batch=1')).toMatchObject([{ jobId: 'a' }]);
   expect(await expired()).toEqual([undefined, 0, 0, undefined, '0']);
 });
-
-test('a parent counts the children whose lease has expired', async () => {
-  const s = await start();
-  await s.submit('p');
-  const [{ leaseId }] = await s.pop();
-  await s.post('/jobs/p/children', { leaseId, children: [{ queue: 'c', payload: 1 }] });
-  await s.pop('leaseSeconds=5', 'c');
-  await s.clock.advance(6000);
-  expect((await s.job('p')).children).toMatchObject({ running: 1, leaseExpired: 1 });
-});

@@ -1,5 +1,6 @@
 // Jobs while the state budget, a share or a quota is full, or the tenant is suspended.
 
+import { task } from '@queen-ts/client';
 import { createTestBroker } from '@queen-ts/server/test-broker';
 import { describe, expect, test, vi } from 'vitest';
 import { signedToken } from '../../support/signed-token.ts';
@@ -68,33 +69,37 @@ test.each([
   ['its bytes are used up', { maxBytes: 1 }],
   ['its rows are used up', { kind: 'kv', maxRows: 1 }],
   ['the budget is full', undefined],
-])('a pipeline keeps its retries while %s, and goes on afterwards', async (_, quota) => {
-  const node = await small('acme');
-  await node.post('/configure', { queue: 'q', options: { retryLimit: 0 } });
-  await node.submit('p');
-  const setQuota = (fields) =>
-    node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
-  if (quota) await setQuota(quota);
-  else await fill(node, () => ({ queue: 'backlog' }), 100);
-  const children = Array.from({ length: quota ? 2 : 500 }, () => ({ queue: 'q2', payload: 1 }));
-  void node.queen
-    .queue('q')
-    .group('g')
-    .each()
-    .consume((_, { waitFor }) => waitFor(children));
-  await vi.waitUntil(async () => (await node.job('p')).error, 20_000);
-  expect(await node.job('p')).toMatchObject({
-    state: 'waiting',
-    error: expect.stringContaining('children were not stored'),
-  });
-  if (quota) await setQuota({ kind: quota.kind });
-  else {
-    await node.send('DELETE', '/resources/queues/backlog');
-    await node.clock.advance(1000);
-    await node.send('DELETE', '/jobs?queue=backlog');
-  }
-  await vi.waitUntil(async () => (await node.clock.advance(10_000), (await node.job('p')).step));
-});
+])(
+  'a task that calls children keeps its retries while %s, and goes on afterwards',
+  async (_, quota) => {
+    const node = await small('acme');
+    const leaf = task('leaf', { run: () => 1 });
+    const run = (_input, { step }) =>
+      Promise.all(Array.from({ length: quota ? 2 : 500 }, () => step.call('leaf', leaf, null)));
+    const flow = task('flow', { retries: 0, run });
+    await node.queen.submit(leaf, null);
+    await node.queen.submit(flow, null, { id: 'p' });
+    const setQuota = (fields) =>
+      node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
+    if (quota) await setQuota(quota);
+    else await fill(node, () => ({ queue: 'backlog' }), 100);
+    void node.queen.work(flow);
+    await vi.waitUntil(async () => (await node.job('p')).error, 20_000);
+    expect(await node.job('p')).toMatchObject({
+      state: 'waiting',
+      error: expect.stringContaining('not stored'),
+    });
+    if (quota) await setQuota({ kind: quota.kind });
+    else {
+      await node.send('DELETE', '/resources/queues/backlog');
+      await node.clock.advance(1000);
+      await node.send('DELETE', '/jobs?queue=backlog');
+    }
+    await vi.waitUntil(
+      async () => (await node.clock.advance(10_000), (await node.job('p')).waitingFor === 'step'),
+    );
+  },
+);
 
 describe.each([undefined, 'acme'])('in the tenant %s', (tenant) => {
   test('a worker with short results completes a backlog that fills the budget, each job once', async () => {

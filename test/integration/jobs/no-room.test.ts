@@ -2,14 +2,14 @@
 
 import { createTestBroker } from '@queen-ts/server/test-broker';
 import { describe, expect, test } from 'vitest';
-import { child, scene } from './pipeline-scene.ts';
+import { callOf, child, scene } from '../tasks/http-scene.ts';
 
 const MINUTE = 60_000;
 
 /** A backlog in `q` has filled the budget. Its first jobs are `p0` to `p9`. */
-async function full(options = {}, env = {}) {
-  const all = { QUEEN_STATE_MAX_BYTES: 200_000, ...env };
-  const s = await scene('ordered', { leaseTime: 86_400, ...options }, all, createTestBroker);
+async function full() {
+  const env = { QUEEN_STATE_MAX_BYTES: 200_000 };
+  const s = await scene('ordered', { leaseTime: 86_400 }, env, createTestBroker);
   let count = 0;
   const jobs = (length) =>
     Array.from({ length }, () => ({ id: `p${count}`, partition: `p${count++}` }));
@@ -17,40 +17,13 @@ async function full(options = {}, env = {}) {
   const take = async (id: string, queue = 'q') =>
     (await s.get(`/pop/queue/${queue}/partition/${id}?consumerGroup=g&wait=false`)).messages[0];
   /** Writes entries of durable steps. */
-  const write = async ({ jobId: id, leaseId }, entries, from = 0) =>
-    (await s.post('/jobs/steps', { jobs: [{ id, leaseId, from, entries, suspend: true }] }))
-      .jobs[0];
+  const write = (message, entries, from = 0) => s.write(message, from, entries, { suspend: true });
   return { ...s, take, write };
 }
 
 const children = (prefix: string, length: number, queue = 'c') =>
   Array.from({ length }, (_, i) => child(`${prefix}-${i}`, { queue }));
-const calls = (...args: Parameters<typeof children>) =>
-  children(...args).map((job) => ({ kind: 'call', name: job.id, job }));
-
-describe.each([false, true])('with encryption %s', (encryptionEnabled) => {
-  test('a failed pipeline keeps the results of its children, and not their records', async () => {
-    const s = await full({}, { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) });
-    await s.post('/configure', { queue: 'c', options: { encryptionEnabled } });
-    const long = 'x'.repeat(500);
-    await s.step(await s.take('p0'), children('a', 5));
-    await s.finish({ 'a-0': long, 'a-1': 'dlq', 'a-2': undefined, 'a-3': 'dlq', 'a-4': 4 });
-    const retry = async () => {
-      for (const ms of [2000, 11 * MINUTE, 2000]) await s.clock.advance(ms);
-      expect(await s.job('p0')).toMatchObject({ state: 'failed', children: { total: 5 } });
-      expect((await s.post('/jobs/p0/retry')).retried).toBe(true);
-    };
-    await retry();
-    expect((await s.job('a-0')).code).toBe('job_not_found');
-    await s.finish({ 'a-1': 1, 'a-3': 'dlq' });
-    await retry();
-    await s.finish({ 'a-3': 3 });
-    await s.clock.advance(2000);
-    expect((await s.take('p0')).jobStep).toBe(1);
-    expect((await s.job('p0')).children.completed).toBe(5);
-    expect((await s.get('/jobs/p0/results?step=1')).results).toEqual([long, 1, null, 3, 4]);
-  });
-});
+const calls = (...args: Parameters<typeof children>) => children(...args).map(callOf);
 
 test('a flow that has often waited leaves room for the calls of its children', async () => {
   const s = await full();
@@ -88,16 +61,6 @@ describe('children that will never have room', () => {
       await s.clock.advance(5 * MINUTE);
     }
   }
-
-  test('fail their pipeline', async () => {
-    const s = await full();
-    const message = await s.take('p0');
-    expect(await repeat(s, () => s.step(message, children('a', 100)))).toMatchObject({
-      minutes: 10,
-      status: 413,
-      error: expect.stringContaining('QUEEN_STATE_MAX_BYTES'),
-    });
-  });
 
   test('fail in the code of their flow', async () => {
     const s = await full();

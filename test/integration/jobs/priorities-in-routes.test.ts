@@ -1,7 +1,7 @@
-// Priorities, pools and pipelines with filtered groups and reading queues.
+// Priorities, pools and children with filtered groups and reading queues.
 
 import { describe, expect, it } from 'vitest';
-import { scene } from './pipeline-scene.ts';
+import { scene } from '../tasks/http-scene.ts';
 
 const payload = { n: 1 };
 
@@ -49,7 +49,7 @@ describe.each([
     expect(await s.order()).toBe('p9 p3 p0');
   });
 
-  it('runs an urgent pipeline first in a pool of one slot', async () => {
+  it('runs an urgent parent and its child first in a pool of one slot', async () => {
     const s = await routed();
     const groups = [{ queue: name, group: 'g' }];
     await s.send('PUT', '/pools/p', { key: '{key}/*', groups, perKey: { concurrency: 1 } });
@@ -58,7 +58,7 @@ describe.each([
       { id: 'p', partition: 'a/1', priority: 5, payload },
     );
     const parent = await s.next('batch=9&partitions=9', name);
-    await s.step(parent, [{ id: 'child', queue: 'q', group: 'g', partition: 'a/2', payload }]);
+    await s.call(parent, [{ id: 'child', queue: 'q', group: 'g', partition: 'a/2', payload }]);
     for (const id of ['child', 'p', 'plain']) {
       await s.clock.advance(200);
       const message = await s.next('batch=1', name);

@@ -1,7 +1,7 @@
 // Schedules that submit jobs.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { start } from './over-http.ts';
 
 const EVERY = {
@@ -33,27 +33,6 @@ it.each([false, true])('each run is a job (encrypted: %s)', async (encryptionEna
   ]);
   await s.ack(messages[1], { result: 7 });
   expect(await s.broker.client.job(jobId!).result()).toBe(7);
-});
-
-it('skips its runs while the last pipeline waits for its children', async () => {
-  const s = await start();
-  const { schedules } = s.broker.client;
-  await schedules.put('s', {
-    queue: 'q',
-    every: '10s',
-    payload: 1,
-    job: true,
-    skipIfUnfinished: true,
-  });
-  await s.clock.advance(10_000);
-  const [{ jobId, leaseId }] = await s.pop();
-  await s.post(`/jobs/${jobId}/children`, { leaseId, children: [{ queue: 'c', payload: 1 }] });
-  await s.clock.advance(10_000);
-  expect(await schedules.get('s')).toMatchObject({ runs: 1, skipped: 1 });
-  await s.ack((await s.pop('', 'c'))[0], { result: 1 });
-  await s.ack(await vi.waitUntil(async () => (await s.pop())[0]), { result: 2 });
-  await s.clock.advance(10_000);
-  expect(await schedules.get('s')).toMatchObject({ runs: 2, skipped: 1 });
 });
 
 it('keeps a refused run for later', async () => {

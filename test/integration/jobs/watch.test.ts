@@ -20,7 +20,7 @@ async function watch({ fetch }, path: string, headers = {}) {
   return { seen, statuses, shows, ends, lastId };
 }
 
-it("follows state, progress and the children's counts, and joins a burst into one event", async () => {
+it('follows state, progress and steps, and joins a burst into one event', async () => {
   const s = await start();
   await s.submit('p');
   const page = await watch(s, 'p/watch');
@@ -30,16 +30,15 @@ it("follows state, progress and the children's counts, and joins a burst into on
   await passes({ state: 'running' });
   await s.post('/jobs/p/progress', `{"leaseId":"${leaseId}","progress":{"a":\r\n1}}`);
   await passes({ progress: { a: 1 } });
-  const children = Array.from({ length: 200 }, (_, payload) => ({ queue: 'c', payload }));
-  await s.post('/jobs/p/children', { leaseId, children });
-  await passes({ waitingFor: 'children', children: { total: 200, waiting: 200 } });
-  const held = await s.pop('batch=200', 'c');
-  await passes({ children: { running: 200 } });
-  for (const message of held.slice(0, -1)) await s.ack(message, { result: 1 });
-  await passes({ children: { completed: 199, running: 1 } });
-  expect(page.statuses()).toHaveLength(6);
+  const write = (from, entry, suspend = false) =>
+    s.post('/jobs/steps', { jobs: [{ id: 'p', leaseId, from, entries: [entry], suspend }] });
+  for (let i = 0; i < 20; i += 1) await write(i, { kind: 'run', name: `${i}` });
+  await passes({ historyLength: 20 });
+  await write(20, { kind: 'call', name: 'c', job: { queue: 'c', payload: 1 } }, true);
+  await passes({ waitingFor: 'step' });
+  expect(page.statuses()).toHaveLength(5);
 
-  await s.ack(held.at(-1), { result: 1 });
+  await s.ack((await s.pop('batch=1', 'c'))[0], { result: 1 });
   await s.ack(await vi.waitUntil(async () => (await s.pop())[0]), { result: 'done' });
   await page.ends();
   expect(page.statuses().at(-1)).toMatchObject({ state: 'completed', result: 'done' });

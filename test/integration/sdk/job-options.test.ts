@@ -135,3 +135,19 @@ test('a refused result fails its attempt, and no later ack completes the job wit
     { result: 'c' },
   ]);
 });
+
+test('submit() with followUp runs the newest payload after the running job', async () => {
+  const s = await scene();
+  const submit = (payload) => s.queue().submit(payload, { key: 'k', followUp: true });
+  const later = [];
+  void s
+    .queue()
+    .each()
+    .consume(async ({ data }) => {
+      if (data === 1) later.push(await submit(2), await submit(3));
+      return data;
+    });
+  await (await submit(1)).result();
+  expect(await Promise.all(later.map((it) => it.result()))).toEqual([3, 3]);
+  await expect(s.queue().submit(1, { followUp: true })).rejects.toThrow('needs a key');
+});

@@ -1,7 +1,7 @@
 // A job that waits for long keeps no completed message from retention.
 
 import { expect, test } from 'vitest';
-import { child, scene } from '../jobs/pipeline-scene.ts';
+import { child, scene } from './http-scene.ts';
 
 const DAY = 86_400_000;
 const KEY = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
@@ -55,11 +55,12 @@ test('a parent moves out of the append that it shares, and no other group gets t
   await s.submit('x', 'a');
   const [x, a] = await s.pop();
   await s.ack(x, { result: 1 });
-  await s.step(a, [child('c')]);
+  await s.call(a, [child('c')]);
   const audit = () => s.pop('consumerGroup=audit&batch=9&autoAck=true');
   expect(await audit()).toHaveLength(2);
   expect([await s.retained(), await audit()]).toEqual([[2], []]);
   await s.finish({ c: 'dlq' });
+  await s.ack(await s.next(), { status: 'dlq' });
   await s.until('a', 'failed');
   expect((await s.post('/jobs/a/retry')).retried).toBe(true);
 });

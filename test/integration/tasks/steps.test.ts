@@ -2,7 +2,7 @@
 
 import { createTestFollower } from '@queen-ts/server/testing';
 import { describe, expect, test, vi } from 'vitest';
-import { child, scene } from '../jobs/pipeline-scene.ts';
+import { child, scene } from './http-scene.ts';
 
 const KEY = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
 const run = (name, result = name) => ({ kind: 'run', name, result });
@@ -11,18 +11,11 @@ const kinds = ({ entries }) => entries.map((it) => it.kind).join(' ');
 
 async function flows(mode, options = {}, env = {}) {
   const s = await scene(mode, options, env, createTestFollower);
-  const write = async ({ jobId: id, leaseId }, from, entries = [], more = {}) => {
-    const response = await s.post('/jobs/steps', {
-      jobs: [{ id, leaseId, from, entries, ...more }],
-    });
-    return response.jobs?.[0] ?? response;
-  };
-  const history = (id = 'a') => s.get(`/jobs/${id}/history`);
   const grown = (id, length) =>
-    vi.waitFor(async () => expect((await history(id)).length).toBe(length));
+    vi.waitFor(async () => expect((await s.history(id)).length).toBe(length));
   const event = (id, body = {}) => s.post(`/jobs/${id}/events`, { name: 'e', ...body });
   const begin = async (job = 'a') => (await s.submit(job)) && s.next();
-  return { ...s, write, history, grown, event, begin };
+  return { ...s, grown, event, begin };
 }
 
 const SUSPEND = { suspend: true };
@@ -48,7 +41,6 @@ describe.for(['ordered', 'pop'])('in %s mode', (mode) => {
     const second = await s.next();
     expect(second.jobStep).toBe(1);
     expect((await s.write(first, 2, [run('z')])).code).toBe('job_not_held');
-    expect((await s.post('/jobs/a/children', { ...second, children: [] })).status).toBe(400);
     await s.ack(second, { result: 1 });
     expect(await s.job('a')).toMatchObject({ state: 'completed', historyLength: 2, attempts: 2 });
     expect((await s.write(second, 2, [run('z')])).code).toBe('job_not_held');
@@ -188,6 +180,28 @@ test('a job that completes takes its open children with it', async () => {
   await s.write(first, 0, [call('k')]);
   await s.ack(first, { result: 1 });
   await s.until('a k', 'completed cancelled');
+});
+
+test('the results of a step of a pipeline are refused', async () => {
+  const s = await flows('ordered');
+  await s.begin();
+  expect((await s.get('/jobs/a/results?step=1')).code).toBe('not_supported');
+  expect((await s.get('/jobs/a/results')).results).toEqual([]);
+});
+
+test('a plain handler is not called for a job with stored steps', async () => {
+  const s = await flows('ordered', { retryLimit: 0 });
+  await s.nap(await s.begin());
+  const handler = vi.fn();
+  const queen = s.broker.connect({ logger: { info() {}, warn() {}, error() {} } });
+  void queen.queue('q').group('g').each().consume(handler);
+  await vi.waitUntil(async () => (await s.job('a')).error);
+  // It waits for a worker of its task, and uses up no retry.
+  expect(await s.job('a')).toMatchObject({
+    state: 'waiting',
+    error: expect.stringContaining('the job has stored steps'),
+  });
+  expect(handler).not.toHaveBeenCalled();
 });
 
 test('a job that has compensated cannot be retried', async () => {

@@ -11,6 +11,7 @@ import { completed, EngineView } from '../state/view.ts';
 import type { Read } from '../state/view.ts';
 import { EngineDriver, jobsCommand } from '../testing.ts';
 import { pushMany, settle, take, withShared } from '../testing/pop-mode.ts';
+import { callsCommand } from '../testing/jobs.ts';
 import { readQueues } from './listings/list-queues.ts';
 import { readMessages } from './messages/message-list.ts';
 import { MESSAGE_STATUSES } from './messages/message-status.ts';
@@ -206,10 +207,7 @@ test('the totals look at a waiting parent once, until its partition changes @slo
     driver.plan(jobsCommand([item], driver.mintId()));
     const { lease } = driver.pop({ queue: 'q', group: 'g', partition: id, batch: 1 });
     const child = { queue: 'c', id: `child-${id}`, payload: 1 };
-    driver.plan({
-      ...jobsCommand([child], driver.mintId()),
-      step: { id, continues: true, leaseId: lease },
-    });
+    driver.plan(callsCommand(driver, { id, leaseId: lease }, [child]));
   }
   driver.wait(100);
   const read = (view) => readTotals(view, { queue: 'q' });
@@ -220,5 +218,7 @@ test('the totals look at a waiting parent once, until its partition changes @slo
   driver.plan({ kind: 'changeJob', id: `child-${ids.at(-1)}`, action: 'cancel' });
   while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)
     driver.cycle(() => driver.engine.planDue());
+  // The lag of a task counts from its wake-up.
+  driver.wait(100);
   expect(totals()).toMatchObject(withLag(expect.closeTo(100, -1)));
 });

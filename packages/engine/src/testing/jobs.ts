@@ -2,7 +2,8 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT, Findings, JOBS_NAMESPACE, parseJobs, SEALING } from '@queen-ts/protocol';
-import type { CommandOf, Id128 } from '@queen-ts/protocol';
+import type { CommandOf, HistoryWrite, Id128 } from '@queen-ts/protocol';
+import { Jobs } from '../features/jobs/records/state.ts';
 import { KvState } from '../features/kv/state.ts';
 import { tableKey } from '../tables/table-keys.ts';
 import type { EngineDriver } from './driver.ts';
@@ -18,6 +19,22 @@ export function jobsCommand(items: readonly object[], idBase: Id128): CommandOf<
     new Findings(),
   );
   return { ...command, items: command.items.map((it) => ({ ...it, sealing: SEALING.WAIVED })) };
+}
+
+/** The command with which the holder of job `id`, who has read its history, calls these children and suspends it. */
+export function callsCommand(
+  driver: EngineDriver,
+  { id, leaseId }: Pick<HistoryWrite, 'id' | 'leaseId'>,
+  children: readonly object[],
+): CommandOf<'jobs'> {
+  const from = driver.engine.state.feature(Jobs).find(DEFAULT_TENANT, id)?.history?.length ?? 0;
+  const entries = children.map((_, i) => ({
+    kind: 'call' as const,
+    json: encodeUtf8(JSON.stringify({ kind: 'call', name: `${from + i}` })),
+    delayMs: undefined,
+  }));
+  const calls = { id, leaseId, from, entries, dueMs: undefined, suspends: true };
+  return { ...jobsCommand(children, driver.mintId(children.length)), calls };
 }
 
 /** Stores a row of the namespace of jobs with the time of the newest entry. The driver must be below version 6. */

@@ -176,7 +176,8 @@ test('a backlog that waits for the children of jobs lacks no consumer', async ()
     for (let i = 0; i < 2; i += 1) {
       const path = `/pop/queue/${queue}?consumerGroup=g&batch=1&wait=false`;
       const [{ jobId, leaseId }] = (await leader.get(path)).messages;
-      await post(`/jobs/${jobId}/children`, { leaseId, children: [{ queue: 'c', payload: 1 }] });
+      const entries = [{ kind: 'call', name: 'c', job: { queue: 'c', payload: 1 } }];
+      await post('/jobs/steps', { jobs: [{ id: jobId, leaseId, entries, suspend: true }] });
     }
   }
   await submit('ordered', 'a');
@@ -194,7 +195,8 @@ test('a backlog that waits for the children of jobs lacks no consumer', async ()
       new RegExp(`without_parents_seconds.queue="${queue}",group="g". 25\\d`),
     );
   for (const row of await leader.get('/consumer-groups?group=g')) {
-    expect(row.maxTimeLag).toBeGreaterThan(300);
+    // The suspended jobs are over 300 seconds old, and are no lag.
+    expect(row.maxTimeLag).toBeCloseTo(250, -1);
     expect(row.state).not.toBe('Lagging');
   }
 });

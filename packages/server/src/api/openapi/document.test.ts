@@ -91,7 +91,6 @@ test('a full disk refuses what brings payloads, and nothing else', () => {
     'retryMessage',
     'runSchedule',
     'sendJobEvent',
-    'submitJobChildren',
     'submitJobs',
     'transaction',
     'transactionConditional',

@@ -3,9 +3,12 @@
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { EngineDriver, jobsCommand } from '../../../testing.ts';
+import { callsCommand } from '../../../testing/jobs.ts';
 import { Jobs } from '../records/state.ts';
 
 const CHILDREN = 50;
+
+const childOf = (id: string) => ({ id, queue: 'c', partition: 'c', group: 'g' });
 
 /** A backlog of parents has filled the budget. A parent's id is also its partition. */
 function start(jobsMax = 16) {
@@ -33,68 +36,37 @@ function start(jobsMax = 16) {
         driver.cycle(() => driver.engine.planDue());
     }
   };
-  /** Returns false if the step is refused. Its last child fails. A parent with an open child copies no results. */
-  const runStep = (id: string, openCount = 0): boolean => {
-    const step = { id, leaseId: pop(id).lease };
-    const children = commandOf(CHILDREN, (i) => ({
-      queue: 'c',
-      partition: i < openCount ? id : 'c',
-    }));
-    if (driver.plan({ ...children, step }).kind === 'refused') return false;
+  const call = (id: string, children: object[]) =>
+    driver.plan(callsCommand(driver, { id, leaseId: pop(id).lease }, children));
+  /** Returns false if the calls are refused. The last child fails, and then its parent does. */
+  const runCalls = (id: string): boolean => {
+    const children = Array.from({ length: CHILDREN }, (_, i) => childOf(`${id}-${i}`));
+    if (call(id, children).kind === 'refused') return false;
     const { messages } = pop('c', 'c');
     settle(messages.slice(0, -1));
     settle(messages.slice(-1), 'dlq');
+    settle(pop(id).messages, 'dlq');
     return true;
   };
-  return { driver, pop, settle, runStep };
+  return { driver, pop, settle, call, runCalls };
 }
 
-test('failed pipelines leave the reserve to the backlog, however many children have completed', () => {
-  const { runStep } = start(256);
-  for (let i = 0; i < 20; i += 1) expect(runStep(`p${i}`), `p${i}`).toBe(true);
+test('failed parents leave the reserve to the backlog, however many children have completed', () => {
+  const { runCalls } = start(256);
+  for (let i = 0; i < 20; i += 1) expect(runCalls(`p${i}`), `p${i}`).toBe(true);
 });
 
-test.each(['retried', 'removed'])(
-  'failed pipelines that fill the reserve free it once %s',
-  (end) => {
-    const { driver, pop, settle, runStep } = start();
-    let count = 0;
-    while (runStep(`p${count}`, 1)) count += 1;
-    if (end === 'removed') driver.plan({ kind: 'removeJobs', queue: 'q', olderThanUs: 0 });
-    for (let i = 0; end === 'retried' && i < count; i += 1) {
-      expect(driver.plan({ kind: 'retryJob', id: `p${i}` }).retried).toBe(true);
-      settle([]);
-      settle(pop('c', 'c').messages);
-      settle(pop(`p${i}`, 'c').messages);
-      settle(pop(`p${i}`).messages);
-    }
-    for (let i = 0; end === 'removed' && i < count; i += 1) settle(pop(`p${i}`, 'c').messages);
-    settle([]);
-    for (let i = 1; i < count; i += 1) expect(runStep(`p${count + i}`, 1)).toBe(true);
-    expect(count).toBeGreaterThan(1);
-  },
-);
-
 test('the children of a parent that is removed from its page go with it', () => {
-  const { driver, pop, settle } = start();
-  const children = ['good', 'bad'].map((id) => ({
-    id,
-    queue: 'c',
-    partition: id,
-    group: 'g',
-    keepSeconds: 2,
-  }));
-  const step = { id: 'p0', leaseId: pop('p0').lease };
-  driver.plan({ ...jobsCommand(children, driver.mintId(2)), step });
-  driver.plan({ kind: 'changeJob', id: 'bad', action: 'cancel' });
-  settle(pop('good', 'c').messages);
-  settle(pop('bad', 'c').messages);
+  const { driver, pop, settle, call } = start();
+  call('p0', [{ ...childOf('bad'), ttlSeconds: 2, keepSeconds: 2 }]);
+  settle(pop('c', 'c').messages, 'dlq');
+  settle(pop('p0').messages, 'dlq');
   driver.wait(600);
   settle([]);
   const jobs = driver.replica.state.feature(Jobs);
   const isArchived = (id: string) => jobs.archive.withId(DEFAULT_TENANT, id) !== undefined;
-  expect(['p0', 'good'].map(isArchived)).toEqual([true, true]);
+  expect(['p0', 'bad'].map(isArchived)).toEqual([true, true]);
   driver.plan({ kind: 'removeJobs', queue: 'q', olderThanUs: 0 });
   settle([]);
-  expect(jobs.find(DEFAULT_TENANT, 'good')).toBeUndefined();
+  expect(jobs.find(DEFAULT_TENANT, 'bad')).toBeUndefined();
 });

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { completed } from '../../../state/view.ts';
 import type { Read } from '../../../state/view.ts';
 import { dump, EngineDriver, jobsCommand } from '../../../testing.ts';
+import { callsCommand } from '../../../testing/jobs.ts';
 import { setModeCommand } from '../../../testing/pop-mode.ts';
 import { readJobPage } from '../queries/list.ts';
 import { readJob, readJobsById } from '../queries/read.ts';
@@ -62,14 +63,16 @@ function rest(driver: EngineDriver): void {
 
 test('a cancelled job that comes back from the archive shows its payload', () => {
   const { driver, archive, submit } = start(1, 1);
-  submit([{ id: 'parent' }]);
-  const step = { id: 'parent', leaseId: driver.pop({ queue: 'q', group: 'g' }).lease };
-  driver.plan({ ...jobsCommand([{ id: 'it', ttlSeconds: 60 }], driver.mintId()), step });
+  submit([{ id: 'it', key: 'k', ttlSeconds: 60 }]);
+  submit([{ id: 'after', key: 'k', followUp: true }]);
   driver.plan({ kind: 'changeJob', id: 'it', action: 'cancel' });
+  rest(driver);
+  const [message] = driver.pop({ queue: 'q', group: 'g' }).messages;
+  driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], 'g');
   rest(driver);
   const isArchived = () => archive.withId(DEFAULT_TENANT, 'it') !== undefined;
   expect(isArchived()).toBe(true);
-  // Its failed parent still needs it when it expires.
+  // Its failed follow-up still needs it when it expires.
   driver.wait(60);
   rest(driver);
   expect(isArchived()).toBe(false);
@@ -113,17 +116,19 @@ test('dependencies and repeated ids in over 1,100 pages are refused', () => {
   expect(submit([thousands[0]])).toMatchObject({ kind: 'jobs', refused: [] });
 });
 
-test('a step, a failure and a retry read the page of each child once', () => {
+test('a call, a failure and a retry read the page of each child once', () => {
   const { driver, archive, submit, ids } = start(50, 1);
   const pop = () => driver.pop({ queue: 'r', group: 'g', partition: 'p' });
   submit([{ id: 'parent', queue: 'r' }]);
-  const step = { id: 'parent', leaseId: pop().lease };
+  const holder = { id: 'parent', leaseId: pop().lease };
   const children = [...ids, 'bad'].map((id) => ({ id, group: 'g', partition: 'p' }));
   const before = archive.reads;
-  driver.plan({ ...jobsCommand(children, driver.mintId(children.length)), step });
+  driver.plan(callsCommand(driver, holder, children));
   const [message] = driver.pop({ queue: 'q', group: 'g' }).messages;
   driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], 'g');
   rest(driver);
+  const [parent] = pop().messages;
+  driver.ack([{ ...parent, partition: parent.partitionNumber, status: 'dlq' }], 'g');
   expect(driver.plan({ kind: 'retryJob', id: 'parent' }).retried).toBe(true);
   rest(driver);
   expect(archive.reads - before).toBeLessThanOrEqual(55);

@@ -3,8 +3,8 @@
 import { randomBelow, SeededRng } from '@queen-ts/base';
 import { expect, test } from 'vitest';
 import { dump, EngineDriver, jobsCommand, restoredFrom } from '../../../testing.ts';
+import { callsCommand } from '../../../testing/jobs.ts';
 import { SIDE } from '../records/keys.ts';
-import { isSuspended } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 
 const CHILDREN = Array.from({ length: 40 }, (_, i) => `c${i}`);
@@ -28,8 +28,8 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
 
     driver.plan(jobsCommand([itemOf('parent')], driver.mintId()));
     const { tenant } = jobs.get(jobs.lastSerial)!;
-    const step = { id: 'parent', continues: true, leaseId: pop('parent')!.lease };
-    driver.plan({ ...jobsCommand(CHILDREN.map(itemOf), driver.mintId(40)), step });
+    const holder = { id: 'parent', leaseId: pop('parent')!.lease };
+    driver.plan(callsCommand(driver, holder, CHILDREN.map(itemOf)));
     const watched = CHILDREN.filter(isRare);
     for (const id of watched)
       driver.plan(jobsCommand([{ ...itemOf(`after-${id}`), dependsOn: [id] }], driver.mintId()));
@@ -43,20 +43,17 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
           driver.plan({ kind: 'changeJob', id, action: 'cancel' });
         else driver.plan({ kind: 'changeJob', id, action: 'complete', result: '1', leaseId });
       }
-      expect(jobOf('parent').blockers).toBe(open.length);
+      expect(jobOf('parent').history!.openChildren).toBe(open.length);
       planDue();
       open = staying;
-      expect(jobOf('parent').blockers).toBe(open.length);
-      expect(isSuspended(jobOf('parent'))).toBe(open.length > 0);
+      expect(jobOf('parent').history!.openChildren).toBe(open.length);
+      expect(jobOf('parent').history!.length).toBe(2 * CHILDREN.length - open.length);
       for (const id of watched) expect(jobOf(`after-${id}`).blockers).toBe(+open.includes(id));
     }
 
-    for (const { serial } of CHILDREN.map(jobOf)) {
+    for (const { serial } of CHILDREN.map(jobOf))
       expect(jobs.firstEdge(tenant, SIDE.WAITER, serial)).toBeUndefined();
-      // This link keeps the result until the parent has read it.
-      expect(jobs.firstEdge(tenant, SIDE.READER, serial)).toBeDefined();
-    }
-    expect(pop('parent')).toMatchObject({ step: 1 });
+    expect(pop('parent')).toMatchObject({ step: 2 });
     expect(dump(restoredFrom(driver))).toEqual(dump(driver.replica));
   },
 );

@@ -3,8 +3,8 @@
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { createTestBroker } from '@queen-ts/server/test-broker';
 import { expect, it } from 'vitest';
-import { ackOf } from './over-http.ts';
-import { scene } from './pipeline-scene.ts';
+import { ackOf } from '../jobs/over-http.ts';
+import { scene } from './http-scene.ts';
 
 /** Submits parents until one is refused, and returns their number. */
 async function fill(s): Promise<number> {
@@ -32,7 +32,7 @@ it.each([
     steps: 1,
     quota: { kind: 'kv', maxBytes: 40_000 },
   },
-])('works off pipelines of $name', async ({ levels, steps, quota }) => {
+])('works off parents of $name', async ({ levels, steps, quota }) => {
   const s = await scene(
     'ordered',
     quota ? { keepFinishedJobs: 1 } : {},
@@ -43,16 +43,18 @@ it.each([
   if (quota) await s.post('/resources/quota', { tenant: DEFAULT_TENANT, ...quota });
   let left = await fill(s);
   const full = quota ? (quota.maxRows ? 'quota_exceeded' : 'storage_quota_exceeded') : 'state_full';
+  const calledBy = new Map<string, number>();
   let [count, idleMinutes] = [0, 0];
   /** Like a worker, it ends what it can. After a refusal it skips the other steps of that kind. */
   const work = async (queue: string): Promise<void> => {
     const [acknowledgments, refused] = [[], new Set()];
     for (const message of await s.pop('batch=1000&partitions=1000', queue)) {
-      const { data, jobStep = 0 } = message;
+      const { data, jobId } = message;
+      const called = calledBy.get(jobId) ?? 0;
       const ack = (more) =>
         acknowledgments.push(ackOf({ ...message, consumerGroup: undefined }, more));
-      const kind = `${data.level} ${jobStep}`;
-      if (data.level === levels || jobStep === steps) {
+      const kind = `${data.level} ${called}`;
+      if (data.level === levels || called === steps) {
         left -= Number(data.level === 0);
         idleMinutes = 0;
         ack({ result: 1 });
@@ -60,8 +62,11 @@ it.each([
       }
       const payload = { level: data.level + 1 };
       const children = [{ queue: 'c', partition: `c${count++}`, payload }];
-      const { code } = refused.has(kind) ? { code: full } : await s.step(message, children);
-      if (code === undefined) continue;
+      const { code } = refused.has(kind) ? { code: full } : await s.call(message, children);
+      if (code === undefined) {
+        calledBy.set(jobId, called + 1);
+        continue;
+      }
       expect(code).toBe(full);
       refused.add(kind);
       ack({ status: 'retry', delayMs: 10_000 });
@@ -80,7 +85,7 @@ it("takes a step at the tenant's quota of bytes", async () => {
   await s.post('/resources/quota', { tenant: DEFAULT_TENANT, maxBytes: 100_000 });
   await fill(s);
   const children = ['a', 'b'].map((partition) => ({ queue: 'q', partition, payload: 1 }));
-  expect((await s.step(await s.next(), children)).code).toBeUndefined();
+  expect((await s.call(await s.next(), children)).status).toBe('suspended');
 });
 
 it.each([
@@ -103,7 +108,7 @@ it.each([
     const [first, ...others] = await s.pop('batch=1000&partitions=1000', 'q');
     await ack(others, wait);
     const child = { id: 'child', queue: 'c', payload: 1 };
-    expect((await s.step(first, [child])).code).toBeUndefined();
+    expect((await s.call(first, [child])).status).toBe('suspended');
     await ack(await s.pop('batch=1', 'c'), { result: 1 });
     await s.clock.advance(3000);
     await ack(await s.pop('batch=1', 'q'), { result: 1 });

@@ -1,34 +1,21 @@
 // Parents that meet: in one partition, in one group, or at a child that they share.
 
+import { encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test, vi } from 'vitest';
-import { completed, readDependencies } from '../../../index.ts';
 import { describePartition } from '../../../inspect/explain/wait.ts';
 import { EngineDriver, jobsCommand } from '../../../testing.ts';
+import { callsCommand } from '../../../testing/jobs.ts';
 import { setPool } from '../../../testing/pool-fixtures.ts';
 import { budgetBytes } from '../../quotas/holders.ts';
 import { Jobs } from '../records/state.ts';
 
 const AT = { queue: 'q', group: 'g' };
 
-test('a parent fails with its child without a pop, after a parent behind it has resumed', () => {
-  const { submit, pop, waitFor, complete, fail, planDue, statesOf } = start();
-  submit({ id: 'first', partition: 'p' }, { id: 'second', partition: 'p' });
-  // Both are in one batch, so the second can end a step before the first.
-  waitFor('second', pop('p'), { id: 'good' });
-  waitFor('first', pop('p'), { id: 'bad' });
-  complete('good');
-  planDue();
-  fail('bad');
-  planDue();
-  expect(statesOf('first', 'second')).toEqual(['failed', 'waiting']);
-  expect(pop('p').messages).toMatchObject([{ data: 'second', step: 1 }]);
-});
-
 test('explain names the children of a parent that no claim has met yet', () => {
-  const { driver, submit, pop, waitFor } = start();
+  const { driver, submit, pop, call } = start();
   submit({ id: 'first', partition: 'p' }, { id: 'second', partition: 'p' });
-  waitFor('second', pop('p'), { id: 'child' });
+  call('second', pop('p'), { id: 'child' });
   const [first] = pop('p').messages;
   driver.ack([{ ...first, partition: first.partitionNumber }], 'g');
   const view = driver.replica.view(driver.nowUs);
@@ -39,10 +26,10 @@ test('explain names the children of a parent that no claim has met yet', () => {
 });
 
 test('a job that depends on a shared sibling is cancelled with both parents, and does not fail', () => {
-  const { submit, pop, waitFor, cancel, planDue, statesOf } = start();
+  const { submit, pop, call, cancel, planDue, statesOf } = start();
   submit({ id: 'other' }, { id: 'owner' });
-  waitFor('owner', pop('owner'), { id: 'shared' }, { id: 'sibling', dependsOn: ['shared'] });
-  waitFor('other', pop('other'), { id: 'shared' });
+  call('owner', pop('owner'), { id: 'shared' }, { id: 'sibling', dependsOn: ['shared'] });
+  call('other', pop('other'), { id: 'shared' });
   // The background work for `other` comes first.
   cancel('other');
   cancel('owner');
@@ -50,93 +37,58 @@ test('a job that depends on a shared sibling is cancelled with both parents, and
   expect(statesOf('shared', 'sibling')).toEqual(['cancelled', 'cancelled']);
 });
 
-test('shared children are cancelled newest first, in whatever order the last parent has named them', () => {
-  const { submit, pop, waitFor, cancel, planDue, statesOf } = start();
-  submit({ id: 'other' }, { id: 'owner' });
-  waitFor('owner', pop('owner'), { id: 'older' }, { id: 'newer', dependsOn: ['older'] });
-  waitFor('other', pop('other'), { id: 'newer' }, { id: 'older' });
-  cancel('owner');
-  planDue();
-  expect(statesOf('older', 'newer')).toEqual(['waiting', 'waiting']);
-  cancel('other');
-  planDue();
-  expect(statesOf('older', 'newer')).toEqual(['cancelled', 'cancelled']);
-});
-
 test('a small cancellation does not wait for a large one', () => {
-  const { submit, pop, waitFor, cancel, planCycle, statesOf } = start();
+  const { submit, pop, call, cancel, planCycle, statesOf } = start();
   const ids = Array.from({ length: 1000 }, (_, i) => `c${i}`);
   submit({ id: 'large' }, { id: 'small' });
-  waitFor('large', pop('large'), ...ids.map((id) => ({ id })));
-  waitFor('small', pop('small'), { id: 'only' });
+  call('large', pop('large'), ...ids.map((id) => ({ id })));
+  call('small', pop('small'), { id: 'only' });
   cancel('large');
   cancel('small');
   planCycle();
   expect(statesOf('only', 'c999', 'c0')).toEqual(['cancelled', 'cancelled', 'waiting']);
 });
 
-test('a shared child goes on with the siblings that it depends on, and they end with its last parent', () => {
-  const { submit, pop, waitFor, cancel, planDue, statesOf } = start();
+test('a shared child goes on with the siblings that it depends on', () => {
+  const { submit, pop, call, cancel, planDue, statesOf } = start();
   submit({ id: 'other' }, { id: 'owner' });
   const chain = [{ id: 'a' }, { id: 'b', dependsOn: ['a'] }, { id: 'shared', dependsOn: ['b'] }];
-  waitFor('owner', pop('owner'), ...chain, { id: 'own', dependsOn: ['a'] });
-  waitFor('other', pop('other'), { id: 'shared' });
+  call('owner', pop('owner'), ...chain, { id: 'own', dependsOn: ['a'] });
+  call('other', pop('other'), { id: 'shared' });
   cancel('owner');
   planDue();
   expect(statesOf('a', 'b', 'shared', 'other', 'own').join()).toBe(
     'waiting,waiting,waiting,waiting,cancelled',
   );
-  cancel('other');
-  planDue();
-  expect(statesOf('a', 'b', 'shared')).toEqual(['cancelled', 'cancelled', 'cancelled']);
 });
 
-test.each(['retried', 'cancelled'])(
-  'a shared child goes on for a failed parent, until that is %s',
-  (end) => {
-    const { submit, pop, waitFor, fail, cancel, retry, planDue, statesOf } = start();
-    submit({ id: 'other' }, { id: 'owner' });
-    waitFor('owner', pop('owner'), { id: 'shared' });
-    waitFor('other', pop('other'), { id: 'shared' }, { id: 'bad' });
-    fail('bad');
-    planDue();
-    cancel('owner');
-    planDue();
-    expect(statesOf('other', 'shared')).toEqual(['failed', 'waiting']);
-    if (end === 'retried') return expect(retry('other').retried).toBe(true);
-    cancel('other');
-    planDue();
-    expect(statesOf('shared')).toEqual(['cancelled']);
-  },
-);
-
-test('a failed child that another parent may retry keeps its own children', () => {
-  const { submit, pop, waitFor, fail, cancel, retry, planDue, statesOf } = start();
+test('a shared child goes on for a failed parent that can be retried', () => {
+  const { submit, pop, call, fail, cancel, retry, planDue, statesOf } = start();
   submit({ id: 'other' }, { id: 'owner' });
-  waitFor('owner', pop('owner'), { id: 'shared' });
-  waitFor('other', pop('other'), { id: 'shared' });
-  waitFor('shared', pop('shared'), { id: 'bad' }, { id: 'slow' });
+  call('owner', pop('owner'), { id: 'shared' });
+  call('other', pop('other'), { id: 'shared' }, { id: 'bad' });
   fail('bad');
   planDue();
+  fail('other');
   cancel('owner');
   planDue();
-  expect(statesOf('owner', 'other', 'shared', 'slow').join()).toBe('failed,failed,failed,waiting');
+  expect(statesOf('other', 'shared')).toEqual(['failed', 'waiting']);
   expect(retry('other').retried).toBe(true);
 });
 
 test('a shared child goes on however many jobs depend on it', () => {
-  const { submit, pop, waitFor, cancel, planDue, statesOf } = start();
+  const { submit, pop, call, cancel, planDue, statesOf } = start();
   submit({ id: 'owner' });
-  waitFor('owner', pop('owner'), { id: 'shared' });
+  call('owner', pop('owner'), { id: 'shared' });
   submit(...named('d', 300, { dependsOn: ['shared'] }), { id: 'other' });
-  waitFor('other', pop('other'), { id: 'shared' });
+  call('other', pop('other'), { id: 'shared' });
   cancel('owner');
   planDue();
   expect(statesOf('shared', 'other')).toEqual(['waiting', 'waiting']);
 });
 
-test('the pipelines of one partition are delivered a few times each, whatever the batch is', () => {
-  const { driver, submit, waitFor, planDue } = start();
+test('the suspended jobs of one partition are delivered a few times each, whatever the batch is', () => {
+  const { driver, submit, nap, planDue } = start();
   submit(...named('p', 40, { partition: 'p' }), ...named('plain', 100, { partition: 'p' }));
   const sizes = [];
   for (let popped; (popped = driver.pop({ ...AT, batch: 1000 })).messages.length > 0; planDue()) {
@@ -145,24 +97,24 @@ test('the pipelines of one partition are delivered a few times each, whatever th
     sizes.push(messages.length);
     for (const it of at < 0 ? messages : messages.slice(0, at))
       driver.ack([{ ...it, partition: it.partitionNumber }], 'g');
-    if (at >= 0) waitFor(messages[at].data, popped);
+    if (at >= 0) nap(messages[at].data, popped);
   }
   expect(sizes.reduce((a, b) => a + b)).toBeLessThanOrEqual(140 + 3 * 40 + 100);
-  // The batches grow again behind the last pipeline.
+  // The batches grow again behind the last job that has waited.
   expect(sizes.length).toBeLessThanOrEqual(2 * 40 + 7);
 });
 
 test.each([false, true])(
   'a parent that goes on comes before new ones (in a pool: %s)',
   (isInPool) => {
-    const { driver, submit, waitFor, planDue } = start();
+    const { driver, submit, nap, planDue } = start();
     if (isInPool) setPool(driver);
     submit(...named('p', 50).map(({ id }) => ({ id, partition: `tenant/${id}` })));
     const order = Array.from({ length: 100 }, () => {
       const popped = driver.pop({ ...AT, batch: 1 });
       const [it] = popped.messages;
-      // The last pipelines never end.
-      if (!it.step || it.data === 'p2') waitFor(it.data, popped);
+      // This job never ends.
+      if (!it.step || it.data === 'p2') nap(it.data, popped);
       else driver.ack([{ ...it, partition: it.partitionNumber }], 'g');
       planDue();
       return it.data;
@@ -209,37 +161,6 @@ test('cancellations ask the budget for what they store for each group', () => {
   expect(budgetBytes(driver.replica.state)).toBeLessThan(1.1 * 50_000);
 });
 
-test('a backlog that fills the budget goes on after its first pipelines have failed, and those can be retried @slow', () => {
-  const limits = { stateBytesMax: 2_000_000, jobPages: { jobsMax: 32, waitUs: 1_000_000 } };
-  const { driver, submit, pop, waitFor, retry, planDue, statesOf } = start(limits);
-  driver.checksRows = false;
-  for (let i = 0; submit(...named(`p${i}-`, 20)).kind === 'jobs';) i += 1;
-  const pass = (seconds: number) => [driver.wait(seconds), planDue()];
-  const runChildren = (lastStatus: string) => {
-    const { messages } = driver.pop({ queue: 'c', group: 'g', batch: 100 });
-    const acks = messages.map((it) => ({ ...it, partition: it.partitionNumber }));
-    driver.ack([...acks.slice(0, -1), { ...acks.at(-1), status: lastStatus }], 'g');
-    for (const seconds of [100, 3, 3]) pass(seconds);
-  };
-  for (const { id } of named('p0-', 8)) {
-    waitFor(id, pop(id), ...named(`${id}-c`, 50, { queue: 'c', partition: 'c' }));
-    runChildren('dlq');
-  }
-  for (let day = 0; day < 6; day += 1) for (const seconds of [86_400, 2]) pass(seconds);
-  expect(
-    driver.plan({ kind: 'removeJobs', queue: 'c', state: 'completed', olderThanUs: 0 }).removed,
-  ).toBe(0);
-  expect(driver.replica.state.feature(Jobs).archive.pages.count).toBeGreaterThanOrEqual(8);
-  expect(retry('p0-0').retried).toBe(true);
-  planDue();
-  runChildren('completed');
-  expect(pop('p0-0').messages).toMatchObject([{ step: 1 }]);
-  const { jobs } = completed(readDependencies(driver.replica.view(0), 'p0-0', undefined, 1));
-  expect(jobs).toHaveLength(50);
-  for (let day = 0; day < 10; day += 1) pass(86_400);
-  expect(statesOf('p0-1', 'p0-1-c0')).toEqual([undefined, undefined]);
-});
-
 function named(prefix: string, length: number, fields = {}) {
   return Array.from({ length }, (_, i) => ({ id: `${prefix}${i}`, ...fields }));
 }
@@ -248,34 +169,32 @@ function named(prefix: string, length: number, fields = {}) {
 function start(limits = {}) {
   const driver = new EngineDriver(limits);
   const jobs = driver.replica.state.feature(Jobs);
-  const commandOf = (items) =>
-    jobsCommand(
-      items.map((it) => ({ ...AT, partition: it.id, payload: it.id, ...it })),
-      driver.mintId(items.length),
-    );
+  const itemOf = (it) => ({ ...AT, partition: it.id, payload: it.id, ...it });
   const pop = (partition: string) => driver.pop({ ...AT, partition, batch: 10 });
   return {
     driver,
     pop,
     retry: (id: string, dependents = false) => driver.plan({ kind: 'retryJob', id, dependents }),
-    submit: (...items) => driver.plan(commandOf(items)),
-    waitFor: (id: string, { lease }, ...children): void => {
-      const step = { id, continues: false, leaseId: lease };
-      expect(driver.plan({ ...commandOf(children), step }).kind).toBe('jobs');
+    submit: (...items) => driver.plan(jobsCommand(items.map(itemOf), driver.mintId(items.length))),
+    call: (id: string, { lease }, ...children): void => {
+      const outcome = driver.plan(
+        callsCommand(driver, { id, leaseId: lease }, children.map(itemOf)),
+      );
+      expect(outcome.written).toMatchObject({ status: 'suspended' });
     },
-    complete: (id: string) =>
-      driver.plan({
-        kind: 'changeJob',
-        id,
-        action: 'complete',
-        result: '1',
-        leaseId: pop(id).lease,
-      }),
+    /** Suspends a job for a millisecond. */
+    nap: (id: string, { lease }): void => {
+      const from = jobs.find(DEFAULT_TENANT, id).history?.length ?? 0;
+      const entries = [{ kind: 'step', json: encodeUtf8('{"kind":"sleep"}'), delayMs: 1 }];
+      const writes = [{ id, leaseId: lease, from, entries, suspends: true }];
+      expect(driver.plan({ kind: 'jobHistories', writes }).suspended).toEqual([0]);
+      driver.wait(0.002);
+    },
     fail: (partition: string): void => {
       const [{ partitionNumber, id, lease }] = pop(partition).messages;
       driver.ack([{ partition: partitionNumber, id, lease, status: 'dlq' }], 'g');
     },
-    cancel: (id: string) => driver.plan({ kind: 'changeJob', id, action: 'cancel' }),
+    cancel: (id: string) => driver.plan({ kind: 'changeJob', id, action: 'cancel', force: true }),
     planCycle: () => driver.cycle(() => driver.engine.planDue()),
     planDue: (): void => {
       while (driver.engine.nextDeadlineUs() <= driver.nowUs + 10)

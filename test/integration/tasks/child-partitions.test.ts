@@ -2,20 +2,21 @@
 
 import { createTestFollower } from '@queen-ts/server/testing';
 import { expect, test } from 'vitest';
+import { callsOf } from '../jobs/over-http.ts';
+import { callOf } from './http-scene.ts';
 
 const KEY = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
 
 const pop = (broker, queue) => broker.client.queue(queue).batch(1).wait(false).pop();
 
-/** Ends the step of the next job of a queue, and returns the partitions of its children. */
-async function step(broker, queue, children) {
+/** Calls children from the next job of a queue, and returns their partitions. */
+async function call(broker, queue, children) {
   const [{ jobId, leaseId, receipt }] = await pop(broker, queue);
-  const response = await broker.fetch(`http://localhost/api/v1/jobs/${jobId}/children`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ leaseId, receipt, children }),
-  });
-  expect(response.ok, await response.text()).toBe(true);
+  const { get, post } = callsOf((path, init) => broker.fetch(path, init));
+  const { length: from } = await get(`/jobs/${jobId}/history`);
+  const item = { id: jobId, leaseId, receipt, from, entries: children.map(callOf), suspend: true };
+  const { jobs } = await post('/jobs/steps', { jobs: [item] });
+  expect(jobs).toMatchObject([{ status: 'suspended' }]);
   const { rows } = await broker.client.listJobs({ parent: jobId });
   return rows.map((it) => it.partition).toReversed();
 }
@@ -34,11 +35,7 @@ test.each([
   const charged = [];
   for (const order of ['bad', 'good']) {
     await client.queue('orders').submit(order, optionsOf(order));
-    await client
-      .queue('orders')
-      .limit(1)
-      .each()
-      .consume(({ data }, { waitFor }) => waitFor([{ queue: 'charges', payload: data }]));
+    await call(broker, 'orders', [{ queue: 'charges', payload: order }]);
     for (const message of await pop(broker, 'charges')) {
       charged.push(message.data);
       await client.ack(message, order === 'good');
@@ -51,8 +48,8 @@ test('a child may use the queue of its ancestors', async () => {
   await using broker = await createTestFollower();
   await broker.client.queue('q').submit(0, { partition: 'acme/7' });
   const child = { queue: 'q', payload: 0 };
-  expect(await step(broker, 'q', [child])).toEqual(['acme/7/children']);
-  expect(await step(broker, 'q', [child])).toEqual(['acme/7/children/children']);
+  expect(await call(broker, 'q', [child])).toEqual(['acme/7/children']);
+  expect(await call(broker, 'q', [child])).toEqual(['acme/7/children/children']);
 });
 
 test('a child that others share, or whose own name would be too long, stays in Default', async () => {
@@ -64,7 +61,7 @@ test('a child that others share, or whose own name would be too long, stays in D
     { ...child, key: 'k', followUp: true },
     { ...child, queue: 'c'.repeat(300) },
   ];
-  expect(await step(broker, 'q', children)).toEqual(children.map(() => 'Default'));
+  expect(await call(broker, 'q', children)).toEqual(children.map(() => 'Default'));
 });
 
 test('a child in pop mode with an inherited priority goes to the partition of that priority', async () => {
@@ -73,7 +70,7 @@ test('a child in pop mode with an inherited priority goes to the partition of th
   await broker.client.queue('c').setMode('pop');
   await broker.client.queue('q').submit(0, { partition: 'p', priority: 5 });
   const children = [{ queue: 'c', payload: 'urgent' }];
-  expect(await step(broker, 'q', children)).toEqual(['Default.priority-5']);
+  expect(await call(broker, 'q', children)).toEqual(['Default.priority-5']);
   expect(await pop(broker, 'c')).toMatchObject([{ data: 'urgent' }]);
 });
 
@@ -84,7 +81,7 @@ test('a child in pop mode keeps the key of its parent for a pool', async () => {
   await children.setMode('pop');
   await broker.client.admin.setPool('p', { key: '{key}/*', groups: [{ queue: 'c', group: 'g' }] });
   await broker.client.queue('q').submit(0, { partition: 'acme/1' });
-  expect(await step(broker, 'q', [{ queue: 'c', payload: 1 }])).toEqual(['acme/1/children']);
+  expect(await call(broker, 'q', [{ queue: 'c', payload: 1 }])).toEqual(['acme/1/children']);
 });
 
 test('parents in pop mode use a partition again once its children have ended', async () => {
@@ -92,25 +89,25 @@ test('parents in pop mode use a partition again once its children have ended', a
   await broker.client.queue('q').create();
   await broker.client.queue('q').setMode('pop');
   for (let i = 0; i < 3; i += 1) await broker.client.queue('q').submit(i);
-  const next = () => step(broker, 'q', [{ queue: 'c', payload: 0 }]);
+  const next = () => call(broker, 'q', [{ queue: 'c', payload: 0 }]);
   expect([await next(), await next()]).toEqual([['Default/children-0'], ['Default/children-1']]);
   await broker.client.ack(await pop(broker, 'c'));
   expect((await next()).at(-1)).toBe('Default/children-0');
 });
 
-test('a step needs no room for a partition that it has not named', async () => {
+test('a call needs no room for a partition that it has not named', async () => {
   await using broker = await createTestFollower({ env: { QUEEN_MAX_PARTITIONS: '2' } });
   await broker.client.queue('c').send(0);
   await broker.client.queue('q').submit(0, { partition: 'p', priority: 5 });
-  expect(await step(broker, 'q', [{ queue: 'c', payload: 0 }])).toEqual(['Default']);
+  expect(await call(broker, 'q', [{ queue: 'c', payload: 0 }])).toEqual(['Default']);
 });
 
 test('parents share a child by its transaction id, also with a plain submit', async () => {
   await using broker = await createTestFollower();
   const children = [{ queue: 'c', payload: 0, transactionId: 't' }];
   for (const partition of ['a', 'b']) await broker.client.queue('q').submit(0, { partition });
-  expect(await step(broker, 'q', children)).toEqual(['a/children']);
-  await step(broker, 'q', children);
+  expect(await call(broker, 'q', children)).toEqual(['a/children']);
+  await call(broker, 'q', children);
   await broker.client.queue('c').submit(0, { transactionId: 't' });
   expect((await broker.client.listJobs({ queue: 'c' })).rows).toHaveLength(1);
 });

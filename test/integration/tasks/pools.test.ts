@@ -1,8 +1,8 @@
-// Pools with pipelines, and with the kinds of pops and listings.
+// Pools with parents and their children, and with the kinds of pops and listings.
 
 import { describe, expect, it } from 'vitest';
-import { GROUP } from './over-http.ts';
-import { child, idsOf, scene } from './pipeline-scene.ts';
+import { GROUP } from '../jobs/over-http.ts';
+import { child, idsOf, scene } from './http-scene.ts';
 
 const GROUPS = ['q', 'c'].map((queue) => ({ queue, group: 'g' }));
 const ONE_A_MINUTE = { count: 1, perMs: 60_000 };
@@ -18,7 +18,7 @@ async function pooled(mode: string, limits: object, env = {}) {
 it('a partition behind a waiting parent is not ready, and keeps no freed slot', async () => {
   const s = await pooled('ordered', { total: { concurrency: 1 } });
   await s.submit({ id: 'p', partition: 'a/1' });
-  await s.step(await s.next(), [child('x'), child('y')]);
+  await s.call(await s.next(), [child('x'), child('y')]);
   const first = await s.next('batch=1', 'c');
   await s.submit({ partition: 'a/1' });
   expect(await s.pop()).toEqual([]);
@@ -41,16 +41,16 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     expect((await s.get(`${GROUP}/partitions`)).partitions[1].reason).toBe(reason);
   });
 
-  it('a pipeline runs in a pool of one slot', async () => {
+  it('a parent and its children run in a pool of one slot', async () => {
     const s = await pooled(mode, { total: { concurrency: 1 } });
     await s.submit({ id: 'p', partition: 'a/1' });
-    await s.step(await s.next(), [child('x'), child('y')]);
+    await s.call(await s.next(), [child('x'), child('y')]);
     for (const id of ['x', 'y']) {
       const messages = await s.pop('batch=9&partitions=9', 'c');
       expect(idsOf(messages)).toBe(id);
       await s.ack(messages[0], { result: 1 });
     }
-    expect(idsOf([await s.next()])).toBe('p1');
+    expect(idsOf([await s.next()])).toBe('p+');
   });
 
   it('a group without ready messages keeps no freed slot from another', async () => {
