@@ -8,16 +8,8 @@ import { MixedRun } from './run-mixed.ts';
 
 const CYCLES = 300;
 
-it.each([
-  [20_361, 'a new group ran the next step of a parent that was removed while it waited'],
-  [20_409, "a tenant's deletion removed an open child before its parent"],
-  [20_651, "a tenant's deletion freed the name of a new queue's filtered group"],
-  [20_689, "a route put a child's only copy behind its parent"],
-  [21_245, "a follow-up with a later submit's payload lost its key in a replay"],
-  [983_357_097, 'two pipelines waited for each other in a queue and in its copy'],
-  [1_094_361_517, "a parent's retry waited for the key of its child's queue"],
-])('seed %d, in which %s', (seed) => {
-  expect(() => new MixedRun(seed).run(CYCLES)).not.toThrow();
+it("seed 20,651, in which a tenant's deletion freed the name of a new queue's filtered group", () => {
+  expect(() => new MixedRun(20_651).run(CYCLES)).not.toThrow();
 });
 
 it('mixed features violate nothing, and each has an effect', { timeout: 3_600_000 }, () => {

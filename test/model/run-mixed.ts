@@ -48,7 +48,7 @@ export class MixedRun implements Host {
   constructor(
     seed: number,
     workloadOf = (host: Host): Workload =>
-      new MixedWorkload(host, { hasPool: seed % 3 === 0, hasPipelines: seed % 4 === 1 }),
+      new MixedWorkload(host, { hasPool: seed % 3 === 0, hasCalls: seed % 4 === 1 }),
     limits: Partial<EngineLimits> = {},
   ) {
     this.#seed = seed;

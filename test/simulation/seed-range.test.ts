@@ -170,7 +170,7 @@ it(
   { timeout: 3_600_000 },
   async () => {
     // In seed 20,334, one operator lifts the fence that the other has just raised.
-    // In seed 20,336, the totals are checked after the last parent has resumed and before its cursor has.
+    // In seed 20,336, jobs call children.
     const total = await runSeeds([2, 3, 5, 7, 11, 20_334, 20_336, ...range(RANGES.sites)], 'sites');
     const expected = [
       'siteSwitched',

@@ -14,7 +14,7 @@ export const GROUP_MOVES_SEED = 407;
 /** A run that reads the memory of pools, which other seeds seldom do. */
 export const POOL_MEMORY_SEED = 195;
 
-/** Runs that remove jobs, retry one and share a child, which other seeds seldom do. */
+/** Runs that remove jobs, resume a parent and share a child, which other seeds seldom do. */
 export const JOB_SEEDS = [1, 29, 132];
 
 /** A run whose leader has a damaged segment, and can commit only with members that need a snapshot. */

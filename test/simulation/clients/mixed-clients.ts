@@ -35,7 +35,7 @@ export class MixedClients {
       : new MixedWorkload(this.#runner, {
           administers: sites === undefined,
           hasPool: features.pool,
-          hasPipelines: features.pipelines,
+          hasCalls: features.calls,
         });
     cluster.observer.suite.add({
       name: 'the checks of the mixed workload',

@@ -14,7 +14,7 @@ import {
 import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT, jobIdIn } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
-import { FOLLOWED_KEY, MixedPipelines, PIPELINES } from './pipelines.ts';
+import { CALLS, FOLLOWED_KEY, MixedCalls } from './calls.ts';
 import { DEFAULTS, GROUP, isOpenState, read, resultOf, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 import { accessOf } from './subjects.ts';
@@ -29,7 +29,7 @@ interface Asked {
 
 /** The jobs of one run. */
 export class MixedJobs {
-  readonly pipelines: MixedPipelines;
+  readonly calls: MixedCalls;
   readonly #scene: Scene;
   /** By id, what was asked for. */
   readonly #sent = new Map<string, Asked>();
@@ -52,9 +52,8 @@ export class MixedJobs {
   constructor(scene: Scene) {
     this.#scene = scene;
     this.#places = scene.jobPlaces;
-    this.pipelines = new MixedPipelines(scene, {
+    this.calls = new MixedCalls(scene, {
       records: this.#records,
-      completed: this.#completed,
       noteCancel: (id) => this.#cancelsSent.add(id),
       dependenciesOf: (id) => this.#sent.get(id)!.dependsOn,
       note: (id, partition, dependsOn) =>
@@ -101,7 +100,11 @@ export class MixedJobs {
     this.#cancelsSent.add(id);
     const outcome = yield* submit({ kind: 'changeJob', id, action: 'cancel', force });
     if (outcome?.kind !== 'changeJob') return;
-    if (outcome.state === 'waiting' || (outcome.state === 'cancelled' && !this.#cancelled.has(id)))
+    const reachesCode = !force && outcome.cancelling === true && this.calls.hasCalled(id);
+    if (
+      (outcome.state === 'waiting' && !reachesCode) ||
+      (outcome.state === 'cancelled' && !this.#cancelled.has(id))
+    )
       host.violate('a cancelled job never runs', `the cancellation of job ${id} is not stored`);
     if (!force || outcome.state !== 'cancelled') return;
     host.count('jobForced');
@@ -242,13 +245,13 @@ export class MixedJobs {
   #changed(serial: number, job: Job | undefined, nowUs: number): void {
     if (job !== undefined && job.tenant !== TENANT) return;
     if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
-    if (job === undefined) this.pipelines.noteRemoved(this.#records.get(serial));
+    if (job === undefined) this.calls.noteRemoved(this.#records.get(serial));
     if (job === undefined) return void this.#records.delete(serial);
     if (!this.#storedUs.has(job.id)) this.#storedUs.set(job.id, nowUs);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);
     if (problem !== undefined) this.#violate(job, problem);
-    const early = this.pipelines.problemOfChange(this.#records.get(serial), job);
-    if (early !== undefined) this.#scene.host.violate(PIPELINES, `job ${job.id} ${early}`);
+    const early = this.calls.problemOfChange(this.#records.get(serial), job);
+    if (early !== undefined) this.#scene.host.violate(CALLS, `job ${job.id} ${early}`);
     this.#records.set(serial, job);
     if (job.state === 'completed') this.#completed.add(job.id);
     if (job.state === 'cancelled') this.#cancelled.set(job.id, job.group);
@@ -318,7 +321,7 @@ export class MixedJobs {
   }
 
   #resultsOf({ id }: Job): string[] {
-    return this.pipelines.payloadSources(id).map((it) => resultOf(Number(it.slice(1))));
+    return this.calls.payloadSources(id).map((it) => resultOf(Number(it.slice(1))));
   }
 
   #hasOwnResult(job: Job): boolean {
@@ -338,9 +341,8 @@ export class MixedJobs {
       it.partition === partition && it.offset >= leaseFrom && it.offset < leaseToExclusive;
     for (const job of this.#records.values()) {
       const { serial, state, group: wanted = name, places } = job;
-      const waits = isSuspended(job) || (isOpenState(state) && this.pipelines.awaitedBy(job.id));
-      if (waits && wanted === name && places.some(isLeased))
-        this.#scene.host.violate(PIPELINES, `${name} gets the waiting job ${job.id}`);
+      if (isSuspended(job) && wanted === name && places.some(isLeased))
+        this.#scene.host.violate(CALLS, `${name} gets the waiting job ${job.id}`);
       if (isOpenState(state) && wanted === name && places.slice(1).some(isLeased))
         deliveredCopies.set(serial, [...(deliveredCopies.get(serial) ?? []), partition]);
     }

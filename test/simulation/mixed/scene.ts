@@ -119,7 +119,7 @@ export const MIXED_EVENTS = [
   'jobsRemoved',
   'jobLongResultRead',
   'jobKeyShared',
-  'jobStepResumed',
+  'jobResumed',
   'jobRetried',
   'jobChildShared',
   'poolKeyFilled',

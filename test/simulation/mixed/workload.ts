@@ -27,7 +27,7 @@ export class MixedWorkload implements Workload {
   #hasBegun = false;
 
   /** @param administers allows the commands that concern the whole cluster, such as its fence. */
-  constructor(host: Host, { administers = true, hasPool = false, hasPipelines = false }) {
+  constructor(host: Host, { administers = true, hasPool = false, hasCalls = false }) {
     const { dice } = host;
     const scene = (this.#scene = new Scene(host));
     this.checks = new MixedChecks(scene);
@@ -67,13 +67,13 @@ export class MixedWorkload implements Workload {
         [work, 12],
         [() => repeatWithPriority(scene, this.checks.timers), 2],
       );
-    if (hasPipelines) this.#scripts.push([() => this.checks.jobs.pipelines.act(), 24]);
+    if (hasCalls) this.#scripts.push([() => this.checks.jobs.calls.act(), 24]);
   }
 
   get unfinished(): string | undefined {
     const { routes, timers, jobs } = this.checks;
     if (jobs.stuck !== undefined) return `job ${jobs.stuck} is still held`;
-    if (jobs.pipelines.stuck) return `job ${jobs.pipelines.stuck} of a pipeline is still open`;
+    if (jobs.calls.stuck) return `the parent or child ${jobs.calls.stuck} is still open`;
     if (routes.missing !== undefined) return `${routes.missing} is not copied`;
     if (timers.size > 0) return `timer ${JSON.stringify([...timers][0])} has not fired`;
     if (this.#watchers.some(({ isBehind }) => isBehind)) return 'a watcher is behind';
@@ -91,7 +91,7 @@ export class MixedWorkload implements Workload {
   *finish(liftsLimits: boolean): Script {
     if (liftsLimits) {
       yield* startAll();
-      // Nodes have no key, and the retry of a child in an encrypted queue waits for one.
+      // Nodes have no key, and the history of a parent in an encrypted queue waits for one.
       for (const queue of SOURCES)
         if (this.#scene.liveQueue(queue)?.options.encryptionEnabled)
           yield* submit(

@@ -109,15 +109,9 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'parent-not-held',
-    what: 'a step ends its lease, but the next claim takes the waiting parent',
+    what: 'a suspension ends its lease, but the next claim takes the waiting job',
+    profile: 'flows',
     install: () => replaceMethod(Skips.prototype, 'nextHeld', () => () => Infinity),
-  },
-  {
-    name: 'parent-ignores-failure',
-    what: 'a parent goes on after a child has failed',
-    install: changing((it) =>
-      it.kind === 'jobs' && it.step ? { ...it, step: { ...it.step, continues: true } } : it,
-    ),
   },
   {
     name: 'history-write-repeated',
@@ -160,9 +154,9 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     install: changing((it) => (it.kind === 'jobEvent' ? { ...it, eventId: undefined } : it)),
   },
   {
-    name: 'step-loses-children',
-    what: 'a step ends without the children that it names',
-    install: changing((it) => (it.kind === 'jobs' && it.step ? { ...it, items: [] } : it)),
+    name: 'call-loses-children',
+    what: 'a call is stored without the children that it names',
+    install: changing((it) => (it.kind === 'jobs' && it.calls ? { ...it, items: [] } : it)),
   },
   {
     name: 'history-skips-block',

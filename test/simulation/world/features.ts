@@ -17,8 +17,8 @@ export interface Features {
   readonly mixed?: boolean;
   /** Whether that workload has a pool and priorities. */
   readonly pool?: boolean;
-  /** Whether its jobs have steps and follow-ups. */
-  readonly pipelines?: boolean;
+  /** Whether its jobs have children and follow-ups. */
+  readonly calls?: boolean;
   /** Whether the workload of `../flows` takes its place. Only the profile of this name has it. */
   readonly flows?: boolean;
   readonly kv?: boolean;
@@ -42,7 +42,7 @@ export function featuresOf(seed: number, { commandBytesMax }: EngineLimits): Fea
     routes: seed % 16 === 5,
     mixed: seed % 13 < 5,
     pool: [0, 14, 28].includes(seed % 39),
-    pipelines: [29, 40, 41, 53, 54, 56].includes(seed % 78),
+    calls: [29, 40, 41, 53, 54, 56].includes(seed % 78),
     kv: seed % 4 === 3,
     stream: seed % 8 === 5,
     entityLoad: seed % 3 === 1,

@@ -1,13 +1,15 @@
-// Workers that end steps with children, operators who retry, and the properties of parents.
+// Workers that call children, operators who retry, and the properties of parents. Any worker may complete a parent
+// that has woken.
 
 import { isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
 import type { Job } from '@queen-ts/engine/testing';
 import type { PopOutcome } from '@queen-ts/protocol';
+import { callCommand } from '../flows/call-command.ts';
 import { settle } from './consumers.ts';
 import { ENTITIES, GROUP, isOpenState, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
-export const PIPELINES = 'a parent runs its next step once, after its children';
+export const CALLS = 'a call stores its children once, and its parent waits for news of them';
 
 const CHILDREN_MAX = 30;
 
@@ -20,9 +22,8 @@ type Item = Readonly<Record<'id' | 'queue' | 'partition' | 'group', string>> & {
   readonly key?: string;
 };
 
-interface Step {
+interface Call {
   readonly children: readonly string[];
-  readonly continues: boolean;
   /** Another parent's child, which its key has named. */
   readonly shared?: string;
 }
@@ -30,21 +31,19 @@ interface Step {
 /** What the checks of jobs know. */
 interface Known {
   readonly records: ReadonlyMap<number, Job>;
-  readonly completed: ReadonlySet<string>;
   dependenciesOf(id: string): readonly string[];
   noteCancel(id: string): void;
   note(id: string, partition: string, dependsOn: string[]): void;
 }
 
-export class MixedPipelines {
+export class MixedCalls {
   readonly #scene: Scene;
   readonly #known: Known;
-  /** By the id of a job, the requests that were sent to end one of its steps. */
-  readonly #steps = new Map<string, Step[]>();
-  /** By the id of a job, the request that has ended its latest step. */
-  readonly #latest = new Map<string, Step>();
-  /** By the serial of a parent and its step, the children that were stored. */
-  readonly #stored = new Map<string, string[]>();
+  /** By the id of a job, the calls that were sent for it, and those that were stored. */
+  readonly #sent = new Map<string, Call[]>();
+  readonly #stored = new Map<string, Call[]>();
+  /** By the serial of a parent, the children that were stored since its last call. */
+  readonly #newChildren = new Map<number, string[]>();
 
   /** The jobs that have ever ended. One may be open again after a retry. */
   readonly #ended = new Set<string>();
@@ -77,8 +76,13 @@ export class MixedPipelines {
   #sharerOf({ id }: Job): Job | undefined {
     if (!this.#shared.has(id)) return undefined;
     return [...this.#known.records.values()].find(
-      (it) => isSuspended(it) && this.#latest.get(it.id)?.shared === id,
+      (it) => isSuspended(it) && this.#stored.get(it.id)?.some(({ shared }) => shared === id),
     );
+  }
+
+  /** Whether a job has a history, so that a cancellation goes to its code. */
+  hasCalled(id: string): boolean {
+    return this.#stored.has(id);
   }
 
   /** The ids of the submits whose payload a job may have. */
@@ -91,18 +95,18 @@ export class MixedPipelines {
   *act(): Script {
     const { dice } = this.#scene;
     const failed = [...this.#known.records.values()].filter(({ state }) => state === 'failed');
-    // More would outlast the time that a run has to finish, because ordered pipelines wait for each other.
+    // More would outlast the time that a run has to finish, because ordered parents wait for each other.
     if (this.#childCount > CHILDREN_MAX) return;
     if (failed.length > 0 && dice.chance(0.5)) return yield* this.#retry(dice.pick(failed));
     const parent = this.#item(dice.pick(ENTITIES));
     const followUp = dice.chance(0.15) && { key: FOLLOWED_KEY, followUp: true };
     if (followUp) this.#followUps.set(parent.id, parent.partition);
     yield* submit(jobsCommand([{ ...parent, ...followUp }], this.#scene.mint()));
-    const children = yield* this.#step(parent);
+    const children = yield* this.#call(parent);
     const keyed = children.findLast((it) => it.key !== undefined);
     if (keyed !== undefined) return yield* this.#share(keyed);
     for (const child of children) {
-      if (dice.chance(0.2)) yield* this.#step(child);
+      if (dice.chance(0.2)) yield* this.#call(child);
       else yield* this.#end(child, dice.pick(['completed', 'completed', 'dlq'] as const));
     }
   }
@@ -112,12 +116,12 @@ export class MixedPipelines {
     const scene = this.#scene;
     const { records } = this.#known;
     const owner = records.get([...records.values()].find(({ id }) => id === child.id)?.parent ?? 0);
-    const partition = ENTITIES.find((it) => it !== child.partition && it !== owner?.partition);
-    if (owner === undefined || partition === undefined) return;
-    const second = this.#item(partition);
+    if (owner === undefined) return;
+    // No job may be behind it, because the search for deadlocks does not follow a call to another parent's child.
+    const second = this.#item(`sharer-${child.id}`);
     yield* submit(jobsCommand([second], scene.mint()));
     this.#shared.add(child.id);
-    yield* this.#step(second, child);
+    yield* this.#call(second, child);
     this.#known.noteCancel(owner.id);
     yield* submit({ kind: 'changeJob', id: owner.id, action: 'cancel' });
   }
@@ -139,8 +143,8 @@ export class MixedPipelines {
     if (popped !== undefined) yield* settle(this.#scene, popped, status);
   }
 
-  /** Ends a step of the last job that a partition delivers, and returns the children. It may repeat its request. */
-  *#step(at: Item, shared?: Item): Script<Item[]> {
+  /** Calls children for the last job that a partition delivers, and returns them. It may repeat its request. */
+  *#call(at: Item, shared?: Item): Script<Item[]> {
     const scene = this.#scene;
     const { dice } = scene;
     const { claims, leaseId } = (yield* this.#pop(at)) ?? {};
@@ -149,20 +153,21 @@ export class MixedPipelines {
     const id = scene.jobPlaces.get(`${partitionNumber} ${jobs.at(-1)! - 1}`)!;
     const partitions = ENTITIES.filter((it) => it !== at.partition || dice.chance(0.1));
     const items: Item[] = [];
-    for (let left = shared ? 0 : dice.pick([0, 1, 1, 2, 3]); left > 0; left -= 1) {
+    for (let left = shared ? 0 : dice.pick([1, 1, 2, 3]); left > 0; left -= 1) {
       const dependsOn = items.filter(() => dice.chance(0.2)).map((it) => it.id);
       items.push(this.#item(dice.pick(partitions), dependsOn));
     }
     if (shared)
       items.push({ ...this.#item(shared.partition), queue: shared.queue, key: shared.key! });
     // The last child may be shared. It sometimes depends on a sibling.
-    else if (items.length > 0 && this.#childCount % 3 === 0)
+    else if (this.#childCount % 3 === 0)
       items.push({ ...items.pop()!, key: `s${this.#childCount}-${id}` });
-    const sent = { children: items.map((it) => it.id), continues: dice.chance(0.3) };
-    const found = shared ? [{ ...sent, children: [], shared: shared.id }] : [];
-    this.#steps.set(id, [...found, ...(this.#steps.get(id) ?? []), sent]);
+    const sent = { children: items.map((it) => it.id) };
+    const found = shared ? [{ children: [], shared: shared.id }] : [];
+    this.#sent.set(id, [...found, ...(this.#sent.get(id) ?? []), sent]);
     this.#childCount += items.length;
-    const step = { id, leaseId, state: '1', progress: undefined, continues: sent.continues };
+    const parent = this.#known.records.values().find((it) => it.id === id);
+    const holder = { id, leaseId: leaseId!, from: parent?.history?.length ?? 0 };
     for (const it of items) if (!it.key && dice.chance(0.3)) this.#unplaced.add(it.id);
     for (let left = 2; left > 0; left -= 1) {
       const command = jobsCommand(items, scene.mint(4));
@@ -171,12 +176,12 @@ export class MixedPipelines {
           ? { ...it, partition: 'Default', isUnplaced: true as const }
           : it,
       );
-      const outcome = yield* submit({ ...command, items: named, step });
+      const outcome = yield* submit(callCommand({ ...command, items: named }, holder));
       for (const { position, id: child } of outcome?.kind === 'jobs' ? outcome.found : [])
         if (!items[position]!.key && child !== items[position]!.id)
-          scene.host.violate(PIPELINES, `a repeated step of ${id} finds another child, ${child}`);
-      if (outcome?.kind === 'jobs' && !this.#latest.has(id))
-        scene.host.violate(PIPELINES, `job ${id} has not ended the step that was acknowledged`);
+          scene.host.violate(CALLS, `a repeated call of ${id} finds another child, ${child}`);
+      if (outcome?.kind === 'jobs' && outcome.written?.status !== 'behind' && !this.hasCalled(id))
+        scene.host.violate(CALLS, `job ${id} lacks the call that was acknowledged`);
       if (outcome !== undefined && dice.chance(0.8)) break;
     }
     const stored = [...this.#known.records.values()];
@@ -197,7 +202,7 @@ export class MixedPipelines {
     if (job && this.#scene.removals.get(job.queue)) this.#ended.add(job.id);
   }
 
-  /** Sees each change of a record. The children of a step are stored just before their parent changes. */
+  /** Sees each change of a record. The children of a call are stored just before their parent changes. */
   problemOfChange(old: Job | undefined, job: Job): string | undefined {
     if (!isOpenState(job.state)) this.#ended.add(job.id);
     if (job.state === 'cancelled' && old?.state !== 'cancelled' && job.error !== undefined) {
@@ -212,26 +217,30 @@ export class MixedPipelines {
         return `is cancelled with its parent, although another one waits for ${needed.id}`;
     }
     if (old === undefined && job.parent !== 0) {
-      const key = `${job.parent} ${job.parentStep}`;
-      this.#stored.set(key, [...(this.#stored.get(key) ?? []), job.id]);
+      this.#newChildren.getOrInsert(job.parent, []).push(job.id);
       if (this.#unplaced.has(job.id) && !this.#isPlacedWell(job)) return `is in ${job.partition}`;
     }
-    if (old === undefined || job.step === 0) return undefined;
-    const children = this.#stored.get(`${job.serial} ${job.step - 1}`) ?? [];
-    if (job.step !== old.step) {
-      if (job.step !== old.step + 1 || isSuspended(old) || this.awaitedBy(job.id))
-        return `goes from step ${old.step} to ${job.step}`;
-      const sent = this.#steps.get(job.id)?.find((it) => it.children.join() === children.join());
-      if (sent === undefined)
-        return `has the children [${children.join()}], which no step has named`;
-      this.#latest.set(job.id, sent);
-      if (sent.shared !== undefined) this.#scene.host.count('jobChildShared');
-    }
-    if (isSuspended(job) || !(isOpenState(job.state) || job.state === 'completed'))
-      return undefined;
-    if (isSuspended(old) && children.length > 0) this.#scene.host.count('jobStepResumed');
-    const early = this.awaitedBy(job.id);
-    return early && `goes on before its child ${early}`;
+    if (old === undefined || job.history === undefined) return undefined;
+    if (job.history.steps > (old.history?.steps ?? 0)) return this.#problemOfCall(old, job);
+    const calls = this.#stored.get(job.id) ?? [];
+    const children = calls.flatMap((it) => it.shared ?? it.children);
+    const open = children.filter((it) => !this.#ended.has(it));
+    if (job.history.openChildren < open.length) return `goes on before its child ${open.join()}`;
+    if (!isSuspended(old) || isSuspended(job) || !isOpenState(job.state)) return undefined;
+    if (job.history.length === old.history!.length) return 'goes on without news';
+    if (job.history.openChildren < old.history!.openChildren) this.#scene.host.count('jobResumed');
+    return undefined;
+  }
+
+  #problemOfCall(old: Job, job: Job): string | undefined {
+    if (isSuspended(old)) return 'calls while it is suspended';
+    const children = (this.#newChildren.get(job.serial) ?? []).join();
+    this.#newChildren.delete(job.serial);
+    const sent = this.#sent.get(job.id)?.find((it) => it.children.join() === children);
+    if (sent === undefined) return `has the children [${children}], which no call has named`;
+    this.#stored.getOrInsert(job.id, []).push(sent);
+    if (sent.shared !== undefined) this.#scene.host.count('jobChildShared');
+    return undefined;
   }
 
   /** Parents run in an ordered group. Only a queue whose one group is `ops` can be all in pop mode. */
@@ -242,12 +251,5 @@ export class MixedPipelines {
       partition === `${this.#known.records.get(parent)!.partition}/children` ||
       (partition === 'Default' && groups.map(({ name }) => name).join() === GROUP.ops)
     );
-  }
-
-  /** A child for which a job must still wait, by the request that has ended its step. */
-  awaitedBy(id: string): string | undefined {
-    const sent = this.#latest.get(id);
-    const ended = sent?.continues ? this.#ended : this.#known.completed;
-    return sent?.children.find((it) => !ended.has(it));
   }
 }
