@@ -17,7 +17,7 @@ export interface Part {
 }
 
 const MODELS =
-  'model pop-mode-model kv-model state-model job-model job-archive-model pipeline-model pool-model flows mixed'
+  'model pop-mode-model kv-model state-model job-model job-archive-model pool-model flows mixed'
     .split(' ')
     .map((name) => `test/model/${name}.test.ts`);
 

@@ -8,6 +8,7 @@ import {
   findEntity,
   Jobs,
   readDependencies,
+  readHistories,
   readJob,
   readJobPage,
 } from '@queen-ts/engine';
@@ -20,8 +21,9 @@ import {
   liveRanges,
   restoredFrom,
 } from '@queen-ts/engine/testing';
-import { JOB_STATES, nextStep } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, JOB_STATES, nextStep } from '@queen-ts/protocol';
 import { expect, it } from 'vitest';
+import { callCommand } from '../simulation/flows/call-command.ts';
 import { Dice } from '../simulation/world/dice.ts';
 import { forEachSeed } from '../support/seeds.ts';
 
@@ -119,8 +121,14 @@ class Twin {
       const id = message.data;
       if (dice.chance(0.1)) {
         const children = [1, 2].map(() => ({ ...this.#item(), dependsOn: [] }));
-        const step = { id, leaseId: message.lease, continues: dice.chance(0.5) };
-        if (this.#note(this.#plan({ ...jobsCommand(children, driver.mintId(2)), step }))) return;
+        const from =
+          driver.engine.state.feature(Jobs).find(DEFAULT_TENANT, id)?.history?.length ?? 0;
+        const call = callCommand(jobsCommand(children, driver.mintId(2)), {
+          id,
+          leaseId: message.lease,
+          from,
+        });
+        if (this.#note(this.#plan(call))) return;
       }
       const status = dice.chance(0.2) ? 'dlq' : 'completed';
       const item = { ...message, partition: message.partitionNumber, status };
@@ -245,9 +253,12 @@ class Twin {
     for (const { job, deadLetter, message, ...view } of all) {
       const { id, state, attempts, step, result, error } = job;
       const seconds = state === 'completed' ? job.keepSeconds : job.ttlSeconds;
-      const isNeeded = mayRun.some(({ job: { serial, step }, dependsOn }) =>
-        step > 0 ? serial === job.parent && step === job.parentStep + 1 : dependsOn?.includes(id),
-      );
+      // A parent may call a child again that has not completed.
+      const parent = all.find((it) => it.job.serial === job.parent);
+      const isNeeded =
+        mayRun.some(({ dependsOn }) => dependsOn?.includes(id)) ||
+        (state !== 'completed' &&
+          (mayRun.includes(parent) || (parent?.job.state === 'failed' && parent.job.parent > 0)));
       const isPast = job.finishedUs > 0 && job.updatedUs + seconds * 1e6 < this.#driver.nowUs;
       if (isNeeded) this.#needed.add(id);
       else if (isPast && state === 'cancelled')
@@ -264,15 +275,20 @@ class Twin {
         isDead: !deadLetter,
       };
       this.seen.push(JSON.stringify(shown), this.#resultsOf(id));
-      if (step > 0) this.seen.push(this.#list({ parent: id }));
+      if (step > 0) this.seen.push(this.#list({ parent: id }), this.#historyOf(id));
     }
     return released.join();
   }
 
+  #historyOf(id: string): string[] {
+    const [page] = completed(readHistories(this.#view, [{ id, from: 0 }]));
+    return page.entries.map(({ json }) => Buffer.from(json).toString());
+  }
+
   #resultsOf(id: string) {
     try {
-      return completed(readDependencies(this.#view, id, 0)).jobs.map(({ job }) =>
-        job?.result?.join(),
+      return completed(readDependencies(this.#view, id, 0)).jobs.map(({ result }) =>
+        result?.join(),
       );
     } catch (error) {
       if (error.code !== 'job_not_found') throw error;
@@ -296,7 +312,12 @@ class Twin {
     );
     const left = new Set(withResult());
     const isOnlyUse = (id: string) => this.#ids.indexOf(id) === this.#ids.lastIndexOf(id);
-    for (const id of before.filter((it) => !left.has(it) && isOnlyUse(it)))
+    // A parent has the results of its children in its own history.
+    const copies = this.#list({})
+      .flatMap((id) => this.#historyOf(id))
+      .join();
+    const isGone = (id: string) => !left.has(id) && !copies.includes(`<${id}>`);
+    for (const id of before.filter((it) => isGone(it) && isOnlyUse(it)))
       expect(kept.includes(`<${id}>`), id).toBe(false);
   }
 
@@ -310,8 +331,9 @@ class Twin {
 
   /** Returns whether the command was accepted. */
   #note(outcome): boolean {
-    // A message id contains the log time, which the archive's own entries advance.
-    this.seen.push({ ...outcome, idBase: undefined });
+    // A message id and a write have the log time, which the archive's own entries advance.
+    const written = outcome.written && { ...outcome.written, clockMs: undefined };
+    this.seen.push({ ...outcome, idBase: undefined, written });
     return outcome.kind !== 'refused';
   }
 
