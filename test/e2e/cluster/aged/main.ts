@@ -32,7 +32,7 @@ import { Jobs } from './jobs.ts';
 import { Ledger } from './ledger.ts';
 import { createMemoryGroup, describePressure } from './memory-group.ts';
 import { OutboxWorkload } from './outbox.ts';
-import { Pipelines } from './pipelines.ts';
+import { Pool } from './pool.ts';
 import { planStandby } from './standby.ts';
 import { Tasks } from './tasks.ts';
 
@@ -204,7 +204,7 @@ function workloads(): WorkloadKind[] {
     },
     { name: 'ledger', make: (context, { urls }) => new Ledger(context, urls, timing) },
     { name: 'jobs', make: (_, { urls }) => new Jobs(urls, timing) },
-    { name: 'pipelines', make: (context, { urls }) => new Pipelines(urls, timing, context.rng()) },
+    { name: 'pool', make: (context, { urls }) => new Pool(urls, timing, context.rng()) },
     { name: 'tasks', make: (_, { urls }) => new Tasks(urls, timing) },
     { name: 'outbox', make: (context, { urls }) => new OutboxWorkload(context, urls, database) },
     deletions(timing, { ...kept, name: 'deleted', partitions: 1000 }),

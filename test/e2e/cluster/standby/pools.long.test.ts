@@ -1,4 +1,4 @@
-// Pools, pipelines and the priorities of a reading queue go on at the other site after a switch, and after the way back.
+// Pools, suspended parents and the priorities of a reading queue go on at the other site after a switch, and after the way back.
 
 import { expect, test, vi } from 'vitest';
 import { callsOf } from '../../../integration/jobs/over-http.ts';
@@ -31,8 +31,13 @@ test('slots, tokens, waiting parents and priorities survive two switches', async
   }));
   await a.post('/push', { items });
   await a.submit({ id: 'p', partition: 'k/p' }, { id: 'later', partition: 'k/p' });
-  const children = ['x', 'y'].map((id) => ({ id, queue: 'c', partition: `k/${id}`, payload: 1 }));
-  await a.post('/jobs/p/children', { leaseId: (await next(a, 'q')).leaseId, children });
+  const entries = ['x', 'y'].map((id) => ({
+    kind: 'call',
+    name: id,
+    job: { id, queue: 'c', group: 'g', partition: `k/${id}`, payload: 1 },
+  }));
+  const { leaseId } = await next(a, 'q');
+  await a.post('/jobs/steps', { jobs: [{ id: 'p', leaseId, entries, suspend: true }] });
   const first = await next(a, 'c');
   expect((await next(a, 'r')).partition).toBe('p9');
   await standby.caughtUp(source);
@@ -51,8 +56,9 @@ test('slots, tokens, waiting parents and priorities survive two switches', async
   await switchSites(standby, source);
   await a.ack(second, { result: 2 });
   const parent = await next(a, 'q');
-  expect(parent).toMatchObject({ jobId: 'p', jobStep: 1 });
-  expect((await a.get('/jobs/p/results?step=1')).results).toEqual([1, 2]);
+  expect(parent).toMatchObject({ jobId: 'p', jobStep: 2 });
+  const { entries: history } = await a.get('/jobs/p/history');
+  expect(history.slice(2).map(({ result }) => result)).toEqual([1, 2]);
   await a.ack(parent, { result: 3 });
   expect(await a.pop()).toEqual([]);
   expect(await a.get('/pools/p/keys/k')).toMatchObject({ slots: 0, ready: 1, heldBy: 'rate' });

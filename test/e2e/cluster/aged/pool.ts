@@ -1,8 +1,8 @@
-// Pipelines of one customer in a pool, beside another customer whose bursts of delayed messages are due together.
-// Every call is repeated until it succeeds, so each pipeline has one right result.
+// Tasks of one customer in a pool, beside another customer whose bursts of delayed messages are due together.
+// Every request is repeated until it succeeds, so each document has one right result.
 
 import type { Rng } from '@queen-ts/base';
-import { NonRetryableError } from '@queen-ts/client';
+import { NonRetryableError, task } from '@queen-ts/client';
 import type { Queen } from '@queen-ts/client';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../../support/eventually.ts';
@@ -14,6 +14,7 @@ import { persist, repeat } from './timing.ts';
 import type { Timing } from './timing.ts';
 
 const [DOCUMENTS, PAGES] = ['documents', 'pages'];
+const GROUP = 'tasks';
 const PAGE_NUMBERS = [0, 1, 2];
 const SLOTS_PER_KEY = 4;
 const PAUSE_MS = 1000;
@@ -25,19 +26,27 @@ const GAP_MS_PER_MESSAGE = 20;
 /** A handler whose lease a fault has ended holds no slot. Without the limit, most calls would exceed it. */
 const EXCESS_SHARE_MAX = 0.01;
 
-/** A pipeline's result is the names of its pages. In every fifth, a page fails until it is repaired. */
-export class Pipelines implements Workload {
+const page = task<string, string>(PAGES, { partition: (name) => name });
+const document = task(DOCUMENTS, {
+  partition: ({ round }) => `quiet/${round % 4}`,
+  async run({ name }: { name: string; round: number }, { step }) {
+    return (await Promise.all(pagesOf(name).map((it) => step.call(it, page, it)))).join();
+  },
+});
+
+/** A document's result is the names of its pages. In every fifth, a page fails until it is repaired. */
+export class Pool implements Workload {
   readonly reads = [];
   readonly #queen: Queen;
   readonly #timing: Timing;
   readonly #rng: Rng;
   readonly #burstSize: number;
-  /** The names of the pipelines by job id. */
+  /** The names of the documents by job id. */
   readonly #names = new Map<string, string>();
   readonly #brokenPages = new Set<string>();
   /** The messages of bursts that no handler has seen yet. */
   readonly #unhandled = new Set<string>();
-  /** For each pipeline that began during a burst: how many of its messages were handled meanwhile. */
+  /** For each document that began during a burst: how many of its messages were handled meanwhile. */
   readonly #overtaken: number[] = [];
   #isBursting = false;
   #burstCalls = { total: 0, running: 0, excess: 0 };
@@ -52,28 +61,28 @@ export class Pipelines implements Workload {
 
   async prepare(): Promise<void> {
     for (const name of [DOCUMENTS, PAGES])
-      await this.#queue(name).config({ leaseTime: 15, retryLimit: 1_000_000 }).create();
+      await this.#queen.queue(name).config({ leaseTime: 15 }).create();
   }
 
   async run(signal: AbortSignal): Promise<void> {
     await this.#timing.upgraded;
-    const groups = [DOCUMENTS, PAGES].map((queue) => ({ queue, group: 'workers' }));
+    const groups = [DOCUMENTS, PAGES].map((queue) => ({ queue, group: GROUP }));
     const pool = { key: '{key}/*', groups, perKey: { concurrency: SLOTS_PER_KEY } };
     await persist('the pool', () => this.#queen.admin.setPool('customers', pool));
     this.#startWorkers();
     let bursts = 0;
     const noise = repeat(this.#timing, this.#rng, signal, () => this.#burst(bursts++));
-    const pipelines = async (): Promise<void> => {
+    const documents = async (): Promise<void> => {
       for (let round = 0; !signal.aborted; round += 1) {
-        await this.#pipeline(round);
+        await this.#document(round);
         await pause(PAUSE_MS);
       }
     };
-    await Promise.all([noise, pipelines()]);
+    await Promise.all([noise, documents()]);
   }
 
   async settle(): Promise<void> {
-    for (const name of [DOCUMENTS, PAGES]) await untilConsumed(this.#queen, name);
+    for (const name of [DOCUMENTS, PAGES]) await untilConsumed(this.#queen, name, GROUP);
   }
 
   async judge(): Promise<readonly NamedVerdict[]> {
@@ -83,21 +92,21 @@ export class Pipelines implements Workload {
       excess <= EXCESS_SHARE_MAX * total,
       () => `${excess} of ${total} calls exceeded their key's limit`,
     );
-    // A fault delays single pipelines. Without turns, the median would be a large part of a burst.
+    // A fault delays single documents. Without turns, the median would be a large part of a burst.
     const median = this.#overtaken.toSorted((a, b) => a - b)[this.#overtaken.length >> 1] ?? 0;
     findings.expect(
       median < this.#burstSize / 10,
-      () => `the median pipeline waited for ${median} messages of a burst of ${this.#burstSize}`,
+      () => `the median document waited for ${median} messages of a burst of ${this.#burstSize}`,
     );
-    const required = { 'pipeline during a burst': this.#overtaken.length };
+    const required = { 'document during a burst': this.#overtaken.length };
     return [
       { checker: 'pool: limit, turns', ...findings.verdict(required), checked: total },
-      await this.#judgeResults('pipelines', this.#queen),
+      await this.#judgeResults('pool: results', this.#queen),
     ];
   }
 
   judgeRestore(url: string): Promise<NamedVerdict> {
-    return this.#judgeResults('pipelines: restored', connect([url]));
+    return this.#judgeResults('pool: restored', connect([url]));
   }
 
   async #judgeResults(checker: string, queen: Queen): Promise<NamedVerdict> {
@@ -106,10 +115,10 @@ export class Pipelines implements Workload {
       const status = await queen.job(id).status();
       findings.expect(
         status.result === pagesOf(name).join(),
-        () => `pipeline ${name} is ${JSON.stringify(status)}`,
+        () => `document ${name} is ${JSON.stringify(status)}`,
       );
     }
-    // A repeated step that made its children twice shows here.
+    // A repeated call that made its children twice shows here.
     const { completed, failed } = await queen.countJobs({ queue: PAGES });
     const expected = PAGE_NUMBERS.length * this.#names.size;
     findings.expect(
@@ -117,24 +126,17 @@ export class Pipelines implements Workload {
       () => `${completed} of ${expected} pages completed, and ${failed} failed`,
     );
     await queen.close();
-    return { checker, ...findings.verdict({ pipeline: this.#names.size, repair: this.#repairs }) };
+    return { checker, ...findings.verdict({ document: this.#names.size, repair: this.#repairs }) };
   }
 
   #startWorkers(): void {
-    const workerOf = (name: string) =>
-      this.#queue(name)
-        .subscriptionMode('all')
-        .concurrency(4 * SLOTS_PER_KEY)
-        .each();
-    void workerOf(DOCUMENTS).consume(({ data }, { step, results, waitFor }) => {
-      if (step > 0) return results.join();
-      return waitFor(pagesOf(data).map((it) => ({ queue: PAGES, partition: it, payload: it })));
+    const pages = page.implement(async (name) => {
+      if (this.#brokenPages.has(name)) throw new NonRetryableError('the page is broken');
+      if (name.startsWith('noisy/')) await this.#handleNoise(name);
+      return name;
     });
-    void workerOf(PAGES).consume(async ({ data }) => {
-      if (this.#brokenPages.has(data)) throw new NonRetryableError('the page is broken');
-      if (data.startsWith('noisy/')) await this.#handleNoise(data);
-      return data;
-    });
+    for (const it of [document, pages])
+      void this.#queen.work(it, { concurrency: 4 * SLOTS_PER_KEY });
   }
 
   async #handleNoise(name: string): Promise<void> {
@@ -148,30 +150,29 @@ export class Pipelines implements Workload {
     calls.running -= 1;
   }
 
-  async #pipeline(round: number): Promise<void> {
+  async #document(round: number): Promise<void> {
     const name = `quiet/${round}`;
     const brokenPage = round % 5 === 0 ? pagesOf(name)[1]! : undefined;
     if (brokenPage !== undefined) this.#brokenPages.add(brokenPage);
     const [isBursting, callsBefore] = [this.#isBursting, this.#burstCalls.total];
-    const options = { partition: `quiet/${round % 4}`, transactionId: name, priority: round % 3 };
-    const id = await persist(name, async () => (await this.#queue().submit(name, options)).id);
+    const id = `document-${round}`;
+    await persist(name, () =>
+      this.#queen.submit(document, { name, round }, { id, priority: round % 3 }),
+    );
     this.#names.set(id, name);
     if (brokenPage !== undefined) await this.#repair(id, brokenPage);
     await persist(`the result of ${name}`, () => this.#queen.job(id).result({ timeout: '10s' }));
     if (isBursting) this.#overtaken.push(this.#burstCalls.total - callsBefore);
   }
 
-  /** Waits until the pipeline has failed, and retries it or its failed page. */
-  async #repair(id: string, page: string): Promise<void> {
-    const child = await persist(`the failure of ${page}`, async () => {
+  /** Waits until the document has failed, and retries it, which calls its failed page again. */
+  async #repair(id: string, name: string): Promise<void> {
+    await persist(`the failure of ${name}`, async () => {
       if ((await this.#queen.job(id).status()).state !== 'failed') throw new Error('not failed');
-      return (await this.#queen.listJobs({ parent: id, state: 'failed' })).rows[0]!.id;
     });
-    this.#brokenPages.delete(page);
-    const target = this.#repairs++ % 2 === 0 ? id : child;
-    await persist(`the retry of ${page}`, () =>
-      this.#queen.job(target).retry({ dependents: true }),
-    );
+    this.#brokenPages.delete(name);
+    this.#repairs += 1;
+    await persist(`the retry of ${name}`, () => this.#queen.job(id).retry());
   }
 
   /** Returns when every message of the burst has been handled. */
@@ -184,7 +185,7 @@ export class Pipelines implements Workload {
         this.#unhandled.add(data);
         return { partition, data, transactionId: data, deliverAt, priority: 9 };
       });
-      await persist(`burst ${number}`, async () => this.#queue(PAGES).push(items));
+      await persist(`burst ${number}`, async () => this.#queen.queue(PAGES).push(items));
     }
     // The time limit is for each step of progress, because the rate depends on the machine.
     for (let left = this.#unhandled.size; left > 0; left = this.#unhandled.size) {
@@ -195,10 +196,6 @@ export class Pipelines implements Workload {
       );
       await pause(PAUSE_MS);
     }
-  }
-
-  #queue(name = DOCUMENTS) {
-    return this.#queen.queue<string>(name).group('workers');
   }
 }
 
