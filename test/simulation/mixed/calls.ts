@@ -117,7 +117,6 @@ export class MixedCalls {
     const { records } = this.#known;
     const owner = records.get([...records.values()].find(({ id }) => id === child.id)?.parent ?? 0);
     if (owner === undefined) return;
-    // No job may be behind it, because the search for deadlocks does not follow a call to another parent's child.
     const second = this.#item(`sharer-${child.id}`);
     yield* submit(jobsCommand([second], scene.mint()));
     this.#shared.add(child.id);

@@ -166,6 +166,20 @@ function named(prefix: string, length: number, fields = {}) {
 }
 
 /** A job's id is also its payload, and by default its partition. */
+test.each([0, 1])(
+  'a child may not wait behind a job that has called its parent by key, through %i others',
+  (between) => {
+    const { driver, submit, pop, call } = start();
+    const ids = ['a', 'b', 'c'].slice(0, 2 + between);
+    submit(...ids.map((id) => ({ id, key: id })));
+    for (let i = 1; i < ids.length; i += 1)
+      call(ids[i], pop(ids[i]), { id: `alias-${i}`, key: ids[i - 1] });
+    const holder = { id: 'a', leaseId: pop('a').lease };
+    const outcome = driver.plan(callsCommand(driver, holder, [{ ...AT, partition: ids.at(-1) }]));
+    expect(outcome).toMatchObject({ kind: 'refused', message: expect.stringMatching(/never run/) });
+  },
+);
+
 function start(limits = {}) {
   const driver = new EngineDriver(limits);
   const jobs = driver.replica.state.feature(Jobs);

@@ -5,10 +5,11 @@ import type { JobItem, JobsCommand, Refused } from '@queen-ts/protocol';
 import { JOB_LIMITS, shown } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
+import { firstKeys } from '../../../state/scans.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { awaitedBy } from '../dependencies/links.ts';
 import { groupsAt, isAhead, placeAt, rowNamed } from '../places.ts';
-import { SIDE, sideKey } from '../records/keys.ts';
+import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
 import { isHeldJob, isJobFor, isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
@@ -16,6 +17,9 @@ import { Submitter, jobOfAlias } from '../submit/names.ts';
 
 /** How many jobs of other parents one call looks at. The direct waits of its children are always checked. */
 const VISITS_MAX = 10_000;
+
+/** How many other waiters of the caller and of its ancestors one call looks at. */
+const CALLERS_MAX = 64;
 
 /** How many jobs with routed copies one path may pass. Each adds a level of recursion. */
 const FORKS_MAX = 64;
@@ -36,7 +40,8 @@ export function refuseDeadlock(
       `a job may have ${JOB_LIMITS.depth} ancestors: use more steps in place of deeper children`,
     );
   const free = chain.findIndex((it, i) => i > 0 && !waitsFor(jobs, it, chain[i - 1]!.serial));
-  const search = new Search(context, parent.tenant, free < 0 ? chain : chain.slice(0, free));
+  const goals = withCallers(context, free < 0 ? chain : chain.slice(0, free));
+  const search = new Search(context, parent.tenant, goals);
   const submitter = new Submitter(context.scope);
   for (const [position, item] of items.entries()) {
     const found = search.fromItem(item, submitter);
@@ -47,6 +52,23 @@ export function refuseDeadlock(
     );
   }
   return undefined;
+}
+
+/** Adds the jobs that have found one of these by its id or key, and wait for it. The search follows only a job's own children. */
+function withCallers({ state }: PlanContext, chain: readonly Job[]): Job[] {
+  const jobs = state.feature(Jobs);
+  const goals = [...chain];
+  let left = CALLERS_MAX;
+  for (const { tenant, serial, parent } of goals)
+    for (const key of firstKeys(jobs.side, sideKey(tenant, SIDE.WAITER, serial), left + 1)) {
+      const other = lastNumber(key);
+      if (other === parent && goals.some((it) => it.serial === other)) continue;
+      if (left-- <= 0) return goals;
+      chargeWork(state, WORK.ROW);
+      const job = jobs.inMemory(other);
+      if (job && isCalling(job) && goals.every((it) => it.serial !== other)) goals.push(job);
+    }
+  return goals;
 }
 
 function waitsFor({ side }: Jobs, job: Job, serial: number): boolean {
@@ -66,7 +88,7 @@ function refused(message: string): Refused {
 class Search {
   readonly #context: PlanContext;
   readonly #jobs: Jobs;
-  /** The caller, and its waiting ancestors. */
+  /** The caller, and the jobs that wait for it. */
   readonly #goals: readonly Job[];
   readonly #tenant: string;
   readonly #seen = new Set<number>();
