@@ -216,6 +216,8 @@ function oldestBesideParents(
       const us = job.error ? job.history!.wakeMs * 1000 : job.updatedUs;
       return us === 0 ? undefined : Math.max(oldestUs, us);
     };
+    // Without a cursor, the lag counts from the message.
+    if (cursors.find(row, group.number) === 0) return oldestUs;
     if (!group.isPopMode) return goneOnUs(from) ?? oldestUs;
     const others = [...handed].filter(([, it]) => handouts.visibleUs.get(it) !== HELD_US);
     const plain = others.filter(([it]) => goneOnUs(it) === undefined);
