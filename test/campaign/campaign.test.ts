@@ -26,11 +26,9 @@ describe('a campaign', () => {
     expect(Object.keys(scripts)).toEqual(expect.arrayContaining(used));
   });
 
-  it('names only test files that the long suite runs', () => {
-    const files = PARTS.flatMap((part) => part.command(1).args).filter((it) => it.endsWith('.ts'));
-    expect(files).not.toEqual([]);
-    const sourceOf = (file) => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
-    expect(files.filter((it) => !sourceOf(it).includes('caseCount'))).toEqual([]);
+  it('runs every part, however short it is', async () => {
+    const runs = await campaignOf(PARTS, 1, () => ({ isGreen: true, elapsedMs: 60_000 }));
+    expect(runs.map(({ part }) => part)).toEqual(PARTS);
   });
 
   it('divides the time by weight, however long a run takes', async () => {

@@ -30,11 +30,11 @@ export interface Campaign {
   readonly onRun: (run: Run) => void;
 }
 
-/** Runs the part that is furthest behind its share, until the time is used up. The last run is not cut short. */
+/** Runs the part that is furthest behind its share, until the time is used up and every part has run. The last run is not cut short. */
 export async function runCampaign(campaign: Campaign): Promise<Run[]> {
   const runs: Run[] = [];
   const share = (part: Part): number => minutesOf(runsOf(part, runs)) / part.weight;
-  while (minutesOf(runs) < campaign.minutes) {
+  while (minutesOf(runs) < campaign.minutes || runs.length < campaign.parts.length) {
     const part = campaign.parts.reduce((best, it) => (share(it) < share(best) ? it : best));
     const command = part.command(campaign.nextSeed());
     const ending = await campaign.execute(command);

@@ -19,7 +19,7 @@ const NAMES = PARTS.map(({ name }) => name);
 const { minutes, parts } = readToolOptions(
   'npm run campaign -- [options]',
   {
-    minutes: { type: 'string', default: '30', what: 'no run starts after this time' },
+    minutes: { type: 'string', default: '30', what: 'no part starts again after this time' },
     only: { type: 'string', default: NAMES.join(), what: 'parts, separated by commas' },
   },
   (values) => ({
