@@ -32,9 +32,7 @@ export function followJitter(engine: Engine, model: ModelQueues): void {
     for (const [group, cursor] of partition.cursors) {
       const { untilUs = 0, untilMinUs = untilUs } = cursor;
       if (untilUs === 0 || untilMinUs >= untilUs) continue;
-      const storedUs = engine.state.cursors.retries.get(
-        rowOf(engine, { partition, group }),
-      )!.backoffUntilUs;
+      const storedUs = engine.state.cursors.backoffUntilUs(rowOf(engine, { partition, group }));
       // The pop that counts an old expiry may find its backoff over, and clears it with the next delivery.
       const chosenUs = storedUs === 0 && untilMinUs <= engine.nowUs ? untilMinUs : storedUs;
       ok(

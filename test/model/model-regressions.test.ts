@@ -293,6 +293,20 @@ describe('engine and model agree', () => {
     expectAgreement(configure({ leaseTime: 1, maxExpiries: 5 }), push({}, {}), ...crashes.flat());
   });
 
+  it('when the pop that counts an expiry finds its backoff over, and completes the message', () => {
+    expectAgreement(
+      configure({ leaseTime: 1 }),
+      push({}),
+      pop(),
+      { op: 'wait', ms: 2000 },
+      configure({ maxDeliveries: 1, backoffMs: [] }),
+      pop(),
+      { op: 'wait', ms: 10_000 },
+      { ...configure({ preset: 'jobs', leaseTime: 1, retryLimit: 0 }), mode: 'replace' },
+      pop({ autoAck: true }),
+    );
+  });
+
   it('when a failure has paused the only partition with messages', () => {
     expectAgreement(
       configure({ leaseTime: 1, maxDeliveries: 1 }),
