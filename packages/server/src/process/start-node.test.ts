@@ -63,6 +63,11 @@ async function stop(node: RunningNode): Promise<void> {
   await node.stop();
 }
 
+/** An entry of QUEEN_RAFT_PEERS for a node that never starts. */
+async function absentPeer(id: number): Promise<string> {
+  return `${id}=127.0.0.1:${await reservePort()}/127.0.0.1:${await reservePort()}`;
+}
+
 /** A log and the warnings that are written to it. */
 function warnings() {
   const lines: string[] = [];
@@ -202,15 +207,17 @@ describe('a node', () => {
       const own = `127.0.0.1:${await reservePort()}`;
       const founder = {
         QUEEN_RAFT_REPLICATOR: 'raft',
-        QUEEN_RAFT_PEERS: `1=${own}/127.0.0.1:1`,
+        QUEEN_RAFT_PEERS: `1=${own}/127.0.0.1:${await reservePort()}`,
         QUEEN_RAFT_LISTEN: own,
+        // The second start waits two of these for the other node.
+        QUEEN_RAFT_ELECTION_MS: '150',
       };
       await stop(await start(founder));
       const { lines, written } = warnings();
       const joining = {
         ...founder,
         ...more,
-        QUEEN_RAFT_PEERS: `${founder.QUEEN_RAFT_PEERS},2=127.0.0.1:2/127.0.0.1:2`,
+        QUEEN_RAFT_PEERS: `${founder.QUEEN_RAFT_PEERS},${await absentPeer(2)}`,
       };
       await start(joining, written);
       const said = lines.filter((line) => line.includes('with this node as its only voter'));
@@ -303,7 +310,7 @@ describe('a start that is broken off', () => {
       const own = `127.0.0.1:${await reservePort()}`;
       const founder = {
         QUEEN_RAFT_REPLICATOR: 'raft',
-        QUEEN_RAFT_PEERS: `1=${own}/127.0.0.1:1,2=127.0.0.1:2/127.0.0.1:2`,
+        QUEEN_RAFT_PEERS: `1=${own}/127.0.0.1:${await reservePort()},${await absentPeer(2)}`,
         QUEEN_RAFT_LISTEN: own,
       };
       const onFailure = (error: unknown) => void failures.push(error);

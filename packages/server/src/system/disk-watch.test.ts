@@ -2,7 +2,7 @@ import { DiskGate } from '@queen-ts/cluster';
 import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLog } from '../logging/log.ts';
 import { eventually } from '../testing/eventually.ts';
 import { DiskWatch, readDiskRoom, usedPart } from './disk-watch.ts';
@@ -10,6 +10,7 @@ import { DiskWatch, readDiskRoom, usedPart } from './disk-watch.ts';
 const MIB = 1024 * 1024;
 const RESERVE_BYTES = 16 * MIB;
 const ROOMY = 4096 * MIB;
+const LOOK_MS_MAX = 1000;
 
 let directory: string;
 let lines: string[];
@@ -19,6 +20,7 @@ let watch: DiskWatch;
 let gate: DiskGate;
 
 beforeEach(async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   directory = await mkdtemp(join(tmpdir(), 'queen-ts-disk-'));
   lines = [];
   room = { usedBytes: 0, freeBytes: ROOMY };
@@ -29,6 +31,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await watch.stop();
+  vi.useRealTimers();
   await rm(directory, { recursive: true });
 });
 
@@ -59,7 +62,10 @@ async function reserveSize(): Promise<number> {
 /** Waits for a look that begins after now. */
 async function nextLook(): Promise<void> {
   const before = readings;
-  await eventually(() => expect(readings).toBeGreaterThan(before + 1));
+  await eventually(() => {
+    vi.advanceTimersByTime(LOOK_MS_MAX);
+    expect(readings).toBeGreaterThan(before + 1);
+  });
 }
 
 describe('the watch of a disk', () => {

@@ -89,7 +89,11 @@ class MemoryJob {
  * Delivers a job until it ends. Each request takes the next of the `faults`. `codeOf` gets the number of the worker's
  * life and what records the calls of step functions, and returns the task's code.
  */
-async function play(job, codeOf, { faults = [], turns = [], platform = NODE_PLATFORM } = {}) {
+async function play(
+  job,
+  codeOf,
+  { faults = [], turns = [], platform = NODE_PLATFORM, input } = {},
+) {
   const repeats = [];
   const pending = [...faults];
   const order = [...turns];
@@ -116,7 +120,7 @@ async function play(job, codeOf, { faults = [], turns = [], platform = NODE_PLAT
     const worker = workers[at];
     const killed = Promise.withResolvers();
     const port = {
-      job: { queue: 't', id: 'j', key: 'j', attempt: 1, hasHistory: job.entries.length > 0 },
+      job: { queue: 't', id: 'j', key: 'j', attempt: 1, input, hasHistory: job.entries.length > 0 },
       prepare() {},
       report: async () => {},
       async exchange(request) {
@@ -635,6 +639,8 @@ test('a run that is too large to keep is replayed', async () => {
       await step.sleep('s', 1);
     };
   const starts = [];
-  for (const length of [1, 2 ** 26]) await play(new MemoryJob(), code(length, starts));
-  expect(starts).toEqual([1, 2 ** 26, 2 ** 26]);
+  // The input leaves 1 MiB of the 64 MiB that a worker keeps. It is copied less often than a result.
+  const input = 'x'.repeat(63 * 2 ** 20);
+  for (const length of [1, 2 ** 21]) await play(new MemoryJob(), code(length, starts), { input });
+  expect(starts).toEqual([1, 2 ** 21, 2 ** 21]);
 });

@@ -6,6 +6,8 @@ import { testEdge } from '../../testing/test-edge.ts';
 import { FEATURES, ROUTES } from '../index.ts';
 import { buildDocument } from './document.ts';
 
+const document = buildDocument();
+
 describe('the document', () => {
   test('has one operation for each method of a path, each with its own id', () => {
     const ids = ROUTES.map(({ id }) => id);
@@ -20,7 +22,7 @@ describe('the document', () => {
   });
 
   test('has every object that a feature exports as a schema', () => {
-    const { schemas: had } = buildDocument().components;
+    const { schemas: had } = document.components;
     const exported = FEATURES.flatMap(({ schemas }) => Object.entries(schemas));
     const unused = exported.filter(([name, it]) => it instanceof z.ZodObject && !(name in had));
     // These are only the bases of other schemas.
@@ -28,7 +30,6 @@ describe('the document', () => {
   });
 
   test('refers only to what it has, and has nothing that it does not refer to', () => {
-    const document = buildDocument();
     const text = JSON.stringify(document);
     const referred = new Set(
       [...text.matchAll(/"\$ref":"#\/components\/(schemas|headers)\/([^"]+)"/g)].map(
@@ -44,7 +45,7 @@ describe('the document', () => {
   });
 
   test('says something about every parameter of a path', () => {
-    const parameters = Object.values(buildDocument().paths).flatMap((methods) =>
+    const parameters = Object.values(document.paths).flatMap((methods) =>
       Object.values(methods).flatMap((operation) => operation.parameters ?? []),
     );
     expect(parameters.filter(({ description }) => description === '')).toEqual([]);
@@ -52,7 +53,7 @@ describe('the document', () => {
 });
 
 test('only tenant routes list the tenant header, and they list the errors that a tenant can get', () => {
-  const operations = Object.values(buildDocument().paths).flatMap(Object.values);
+  const operations = Object.values(document.paths).flatMap(Object.values);
   const listing = operations.filter(({ parameters = [] }) =>
     parameters.some(({ name }) => name === 'x-queen-tenant'),
   );
@@ -118,7 +119,7 @@ describe('the routes', () => {
   test('GET /api/v1/openapi.json answers the document', async () => {
     const response = await testEdge().app.request('/api/v1/openapi.json');
     expect(response.headers.get('content-type')).toBe('application/json');
-    expect(await response.json()).toEqual(JSON.parse(JSON.stringify(buildDocument())));
+    expect(await response.json()).toEqual(JSON.parse(JSON.stringify(document)));
   });
 
   test('GET /docs shows every operation and loads nothing', async () => {

@@ -1,7 +1,7 @@
 // The edge over real connections: bodies, limits, admission, broken requests, closing.
 
 import { createHash } from 'node:crypto';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Route } from '../../api/route.ts';
 import { EdgeCounters } from '../../monitoring/edge-counters.ts';
 import { createLog } from '../../logging/log.ts';
@@ -20,6 +20,8 @@ import { withBody } from '../body/with-body.ts';
 const BYTES_MAX = 1024 * 1024;
 /** What an error text ends with: what to do about it. */
 const SEND = /: .*\bsend /;
+/** How long a closing server waits for the first request of a connection. */
+const FIRST_REQUEST_MS = 1000;
 let protocol: Protocol;
 const closers: (() => Promise<void>)[] = [];
 
@@ -506,11 +508,16 @@ describe.each(PROTOCOLS)('close ($name)', (it) => {
   });
 
   test('does not wait for a connection that sends nothing, but serves one that is about to', async () => {
-    const { server, connect } = await serve();
+    const { server, budget, connect } = await serve();
     const [unused, slow] = [await connect(), await connect()];
     await eventually(() => expect(server.connectionCount).toBe(2));
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
     const closed = server.close(600_000);
+    vi.advanceTimersByTime(FIRST_REQUEST_MS / 10);
     await slow.send('POST /echo HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\na');
+    await eventually(() => expect(budget.usedBytes).toBe(1));
+    vi.advanceTimersByTime(FIRST_REQUEST_MS);
     await unused.ended();
     await slow.send('b');
     expect((await slow.response()).json).toEqual(describeBody(Buffer.from('ab')));

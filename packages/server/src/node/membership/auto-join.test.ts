@@ -1,10 +1,22 @@
 // A joining node against a leader that shows it a series of memberships.
 
 import { BrokerError } from '@queen-ts/protocol';
-import { expect, test } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import timers from 'node:timers/promises';
+import { beforeAll, expect, test, vi } from 'vitest';
 import { autoJoin } from './auto-join.ts';
 
 const SELF = { id: 2, raft: 'b:7400', http: 'b:6632' };
+
+// The pause between two steps takes one turn. Fake timers do not reach this module's named exports.
+beforeAll(() => {
+  const pause = vi.spyOn(timers, 'setTimeout').mockImplementation(() => timers.setImmediate());
+  syncBuiltinESMExports();
+  return () => {
+    pause.mockRestore();
+    syncBuiltinESMExports();
+  };
+});
 
 /** Each view is the node's role, the index of that membership, and the commit index. Returns the changes that it asks for. */
 async function changesAfter(views, own = {}, { others = [], sizes = [], ...cluster } = {}) {
@@ -54,7 +66,7 @@ async function changesAfter(views, own = {}, { others = [], sizes = [], ...clust
 const viewsOf = (series) =>
   series.split(', ').map((it) => it.split(' ').map((word) => Number(word) || word));
 
-test.concurrent.each([
+test.each([
   ['stays out if it is removed right after it was added', 'none 1, none 3', 'addLearner'],
   ['stays out if it is removed while it catches up', 'learner 2, none 3', 'promote'],
   ['comes back after its own removal', 'refused 1, none 2', 'remove addLearner'],
@@ -65,7 +77,7 @@ test.concurrent.each([
   expect(await changesAfter(viewsOf(series))).toBe(changes);
 });
 
-test.concurrent.each([
+test.each([
   ['stays out if it was removed', { lastIndex: 2, commitIndex: 2 }, ''],
   ['stays out if it has logged its own removal', { lastIndex: 3, commitIndex: 3 }, ''],
   [
@@ -77,7 +89,7 @@ test.concurrent.each([
   expect(await changesAfter([['none', 3]], own)).toBe(changes);
 });
 
-test.concurrent.each([
+test.each([
   ['waits for the third of three', [1], 3, true, ''],
   ['does not wait unless it is told to', [1], 3, undefined, 'promote'],
   ['votes once the third is a learner', [1, 3], 3, true, 'promote'],
@@ -91,7 +103,7 @@ test.concurrent.each([
 
 const DATA = { lastIndex: 2, commitIndex: 2 };
 
-test.concurrent.each([
+test.each([
   ['keeps a node above it out', 'none 1', {}, ['1'], ''],
   ['keeps a learner above it from voting', 'none 1, learner 2', {}, ['', '1'], 'addLearner'],
   ['lets a node in once it has expired', 'none 1, none 1', {}, ['1', ''], 'addLearner'],

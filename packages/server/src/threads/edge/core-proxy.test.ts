@@ -5,11 +5,14 @@ import { createServer, request } from 'node:http';
 import { connect } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { MessageChannel } from 'node:worker_threads';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { eventually } from '../../testing/eventually.ts';
 import { Channel } from '../channel.ts';
 import { CoreProxy } from './core-proxy.ts';
 import { Tunnels } from './tunnel.ts';
+
+/** How long a search may miss that its client has left. */
+const SEARCH_PAUSE_MS = 500;
 
 function tunnelsOn(port, accept?) {
   const channel = new Channel(port, { receive: (it) => tunnels.receive(it), defer: setImmediate });
@@ -65,12 +68,15 @@ test.for([
   'GET /api/v1/jobs?limit=1000',
   'POST /api/v1/jobs/read',
 ])('a client that leaves ends its search or read on the core thread: %s', async (line) => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
   const responses = [];
   const { port } = await proxyTo((_incoming, outgoing) => responses.push(outgoing));
   const socket = connect(port, '127.0.0.1');
   socket.write(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`);
   await eventually(() => expect(responses).toHaveLength(1));
   socket.destroy();
+  vi.advanceTimersByTime(SEARCH_PAUSE_MS);
   await eventually(() => expect(responses[0].closed).toBe(true));
 });
 
