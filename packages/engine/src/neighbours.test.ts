@@ -131,8 +131,9 @@ describe.each([
   test.each(kinds.flatMap((a) => kinds.map((b) => [a, b])))(
     'gets its %s within three entries beside a burst of %s',
     (own, burst) => {
-      const scene = start({ stepRowsMax: 64 });
-      const count = burst === 'timers' ? 1000 : 400;
+      // An entry takes 256 timers, or `stepRowsMax` jobs.
+      const scene = start({ stepRowsMax: 16 });
+      const count = burst === 'timers' ? 1000 : 100;
       BURSTS[burst](scene, NOISY, count);
       BURSTS[own](scene, quiet, 1);
       scene.driver.wait(1);
@@ -144,10 +145,10 @@ describe.each([
   );
 
   test('gets its dependent job beside a sweep', () => {
-    const scene = start({ stepRowsMax: 64 });
+    const scene = start({ stepRowsMax: 16 });
     scene.submit(
       NOISY,
-      range(2000).map(() => ({})),
+      range(200).map(() => ({})),
     );
     scene.plan(NOISY, { kind: 'deleteQueue', queue: NOISY.queue });
     BURSTS['dependent jobs'](scene, quiet, 1);

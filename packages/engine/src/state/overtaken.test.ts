@@ -13,8 +13,9 @@ function add(overtaken, { group, partition = 1, lease = 1, bounds = [0, 1] }, no
   overtaken.add({ kind: 'overtaken', group, partition, leaseId, bounds }, nowUs);
 }
 
-function fill(overtaken, group, nowUs) {
-  for (let partition = 400; partition > 0; partition -= 1)
+/** The table has room for about 350 such rows. */
+function fill(overtaken, group, nowUs, count = 400) {
+  for (let partition = count; partition > 0; partition -= 1)
     add(overtaken, { group, partition, bounds: LARGE }, nowUs - partition);
   expect(overtaken.table.usedBytes).toBeLessThanOrEqual(OVERTAKEN_BYTES_MAX);
 }
@@ -35,12 +36,12 @@ test('the largest group loses its oldest rows, and a quiet one only a stale row'
 
 test('a restored table evicts the same rows', () => {
   const [original, restored] = [new Overtaken(), new Overtaken()];
-  for (const group of [3, 1, 2]) fill(original, group, 1000);
+  for (const group of [3, 1, 2]) fill(original, group, 1000, 150);
   const pages = original.table.freeze();
   for (const page of pages) restored.load(page);
   pages.release();
   const keys = [original, restored].map((it) => {
-    fill(it, 4, 2000);
+    fill(it, 4, 2000, 150);
     return Array.from(it.table.rows(), ({ key }) => key.join());
   });
   expect(keys[1]).toEqual(keys[0]);

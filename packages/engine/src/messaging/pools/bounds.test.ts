@@ -138,8 +138,9 @@ test('timed pauses may exceed the KV quota only by its reserve', () => {
 });
 
 test('a pop beside a paused key does not walk the whole queue', () => {
-  const driver = start();
-  driver.push(itemsOf('q', 30_000));
+  // A pop walks 2,048 partitions at first, and as many again before it reaches this limit.
+  const driver = start({ partitionsScannedMax: 1000 });
+  driver.push(itemsOf('q', 7000));
   setPool(driver);
   driver.plan({ kind: 'pausePoolKey', target: { pool: 'p', key: 'a' }, pause: {} });
   expect(driver.pop({ queue: 'q', group: 'g' })).toMatchObject({ messages: [], isCut: true });

@@ -32,8 +32,8 @@ function moveToSegments(driver, pagesMax) {
   return { reads, load };
 }
 
-function start(keys, pagesMax) {
-  const driver = new EngineDriver();
+function start(keys, pagesMax, limits = {}) {
+  const driver = new EngineDriver(limits);
   driver.checksRows = false;
   const groups = [{ queue: 'q', group: 'g' }];
   const definition = { key: '{key}/*', groups, perKey: {}, total: {} };
@@ -77,13 +77,14 @@ test('a key with ten times the partitions of each other gains only a bounded num
 });
 
 test('a pop whose only flow waits for the disk does not walk the whole queue', () => {
-  const { driver, pop } = start(Array(30_000).fill('a'), 48);
+  // A pop walks 2,048 partitions at first, and as many again before it reaches this limit.
+  const { driver, pop } = start(Array(7000).fill('a'), 48, { partitionsScannedMax: 1000 });
   expect(pop(1)).toMatchObject({ messages: [], isCut: true });
   const { walkFrom } = driver.engine.state.tenants
     .queuesOf(DEFAULT_TENANT)
     .get('q')
     .groupByName('g');
-  expect(walkFrom).toBeLessThan(20_000);
+  expect(walkFrom).toBeLessThan(4500);
 });
 
 test.each([

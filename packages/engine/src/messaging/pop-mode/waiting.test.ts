@@ -115,24 +115,25 @@ describe('messages in a backoff', () => {
   });
 
   test('an ordered group that inherits them reads only its batch', () => {
-    const driver = withWaiting(20_000);
+    const driver = withWaiting(2000);
     setMode(driver, { mode: CONSUMPTION.ORDERED, inFlight: 'force' });
     const read = rowsRead(driver, () => expect(offsets(take(driver, 2))).toEqual([0, 1]));
     expect(read).toBeLessThan(100);
   });
 
   test('an ordered group drops those that retention removed in steps', () => {
-    const driver = withWaiting(30_000);
+    // A step drops 1,024, and a pop takes two steps.
+    const driver = withWaiting(6000);
     setMode(driver, { mode: CONSUMPTION.ORDERED, inFlight: 'force' });
     driver.configure('q', { retentionEnabled: true, retentionSeconds: 30 });
     driver.wait(31);
     pushMany(driver, 1);
     driver.cycle(() => driver.engine.planRetention(100));
     let popped = take(driver, 1);
-    expect(driver.engine.counters().handouts).toBeGreaterThan(15_000);
+    expect(driver.engine.counters().handouts).toBeGreaterThan(3000);
     while (popped.isCut && popped.messages.length === 0) popped = take(driver, 1);
-    expect(offsets(popped)).toEqual([30_000]);
-    expect(driver.engine.counters().handouts).toBeLessThan(5000);
+    expect(offsets(popped)).toEqual([6000]);
+    expect(driver.engine.counters().handouts).toBeLessThan(1000);
   });
 });
 

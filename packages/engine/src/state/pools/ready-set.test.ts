@@ -3,6 +3,16 @@
 import { expect, test } from 'vitest';
 import { ORDINALS, ReadySet } from './ready-set.ts';
 
+function countBelow(sorted, number) {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (sorted[middle] < number) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 test.each([1, 20, 100, 50_000])('agrees with a sorted array for %i flows', (flows) => {
   let seed = flows;
   const below = (end) => (seed = (seed * 48_271) % 2_147_483_647) % end;
@@ -14,8 +24,7 @@ test.each([1, 20, 100, 50_000])('agrees with a sorted array for %i flows', (flow
     const appended = (model.at(-1) ?? 0) + 1;
     const known = model[below(2) ? 0 : below(model.length + 1)] ?? drawn;
     const number = step < 2500 ? appended : below(10) < (isGrowing ? 2 : 9) ? known : drawn;
-    const found = model.findIndex((it) => it >= number);
-    const at = found < 0 ? model.length : found;
+    const at = countBelow(model, number);
     const isIn = model[at] === number;
     if (set.ceiling(number) !== (model[at] ?? Infinity)) wrong.push(step);
     const adds = below(10) < (isGrowing ? 9 : 1);

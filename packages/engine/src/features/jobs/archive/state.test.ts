@@ -104,7 +104,8 @@ test('a submit reads each page of its dependencies once', () => {
 });
 
 test('the order of dependencies in few pages does not matter', () => {
-  const { submit, thousands } = start(16, 250);
+  // More pages than stay decoded, and more dependencies than the 1,100 pages that a submit may read.
+  const { submit, thousands } = start(16, 125);
   expect(submit(thousands)).toMatchObject({ kind: 'jobs', refused: [] });
 });
 

@@ -126,10 +126,14 @@ function start(limits = {}) {
   driver.checksRows = false;
   const cancel = (count: number, groupOf: (i: number) => string | null) =>
     driver.cycle(() => {
-      for (let i = 0; i < count; i += 1) {
-        const item = { id: `j${i}`, group: groupOf(i), ttlSeconds: 1 };
-        driver.plan(jobsCommand([item], driver.mintId()));
-        driver.plan({ kind: 'changeJob', id: item.id, action: 'cancel' });
+      for (let from = 0; from < count; from += 100) {
+        const items = Array.from({ length: Math.min(100, count - from) }, (_, i) => ({
+          id: `j${from + i}`,
+          group: groupOf(from + i),
+          ttlSeconds: 1,
+        }));
+        driver.plan(jobsCommand(items, driver.mintId(items.length)));
+        for (const { id } of items) driver.plan({ kind: 'changeJob', id, action: 'cancel' });
       }
     });
   const pass = (seconds: number) => {

@@ -38,15 +38,15 @@ test('a job that depends on a shared sibling is cancelled with both parents, and
 });
 
 test('a small cancellation does not wait for a large one', () => {
-  const { submit, pop, call, cancel, planCycle, statesOf } = start();
-  const ids = Array.from({ length: 1000 }, (_, i) => `c${i}`);
+  const { submit, pop, call, cancel, planCycle, statesOf } = start({ stepRowsMax: 16 });
+  const ids = Array.from({ length: 100 }, (_, i) => `c${i}`);
   submit({ id: 'large' }, { id: 'small' });
   call('large', pop('large'), ...ids.map((id) => ({ id })));
   call('small', pop('small'), { id: 'only' });
   cancel('large');
   cancel('small');
   planCycle();
-  expect(statesOf('only', 'c999', 'c0')).toEqual(['cancelled', 'cancelled', 'waiting']);
+  expect(statesOf('only', 'c99', 'c0')).toEqual(['cancelled', 'cancelled', 'waiting']);
 });
 
 test('a shared child goes on with the siblings that it depends on', () => {
