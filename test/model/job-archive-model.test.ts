@@ -255,8 +255,10 @@ class Twin {
       const seconds = state === 'completed' ? job.keepSeconds : job.ttlSeconds;
       // A parent may call a child again that has not completed.
       const parent = all.find((it) => it.job.serial === job.parent);
+      // A job that has failed with a dependency may be retried, and then reads the results of the completed ones.
+      const readers = state === 'completed' ? all.filter(({ failedWith }) => failedWith) : [];
       const isNeeded =
-        mayRun.some(({ dependsOn }) => dependsOn?.includes(id)) ||
+        [...mayRun, ...readers].some(({ dependsOn }) => dependsOn?.includes(id)) ||
         (state !== 'completed' &&
           (mayRun.includes(parent) || (parent?.job.state === 'failed' && parent.job.parent > 0)));
       const isPast = job.finishedUs > 0 && job.updatedUs + seconds * 1e6 < this.#driver.nowUs;
