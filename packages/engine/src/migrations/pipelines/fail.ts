@@ -136,5 +136,6 @@ function reject(context: PlanContext, at: GroupAt, offset: number, storedError: 
   }
   appendNotices(context);
   const next = jobs.inMemory(jobs.places.steppedFrom(placeAt(state, at.row, offset))?.serial ?? 0);
-  if (next && isOpenPipeline(next)) jobs.turns.pipelines.set(next, numbersKey(next.serial), state.nowUs);
+  if (next && isOpenPipeline(next))
+    jobs.turns.pipelines.set(next, numbersKey(next.serial), state.nowUs);
 }

@@ -61,12 +61,12 @@ function start(mode = 'ordered', options = {}) {
     pop,
     pass,
     asPipeline: (id, json = '{"n":1}') => asPipeline(id, encodeUtf8(`{"stepState":${json}}`)),
-    asSealedPipeline(id) {
+    asSealedPipeline: (id) => {
       rewrite(id, { flags: find(id).flags | JOB_FLAG.SEALED });
       asPipeline(id, sealSecret(state, find(id), 'extra', '{"stepState":"secret"}'));
     },
     /** Submits a job, which calls a child and is suspended. */
-    suspend(id) {
+    suspend: (id) => {
       submit({ id, payload: id, group: 'g' });
       const { lease, receipt } = pop();
       const holder = receipt ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
