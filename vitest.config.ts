@@ -15,7 +15,7 @@ const files = testFiles(import.meta.dirname, suite);
 const COMPUTING = { maxWorkers: availableParallelism(), sequence: { groupOrder: 1 } };
 
 /** Tests with real processes spend much of their time waiting. */
-const WAITING = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 2 } };
+const WAITING = { maxWorkers: availableParallelism() + 2, sequence: { groupOrder: 2 } };
 
 /**
  * A saturated machine causes elections, so these files run after all others, and at most two at a
@@ -73,7 +73,6 @@ export default defineConfig({
     // Far beyond what any test takes: a machine that is busy with other work is no failure.
     testTimeout: suite === 'short' ? 180_000 : 900_000,
     hookTimeout: 120_000,
-    maxConcurrency: 32,
     expect: { poll: { timeout: 60_000 } },
     sequence: { sequencer: sequencerOf(files) },
     projects: PROJECTS.map((name) => ({

@@ -59,7 +59,8 @@ function asOfToday(recorded, hasJobs) {
 }
 
 /** The status of a pipeline or of its child has lost the fields that only pipelines had. */
-function withoutSteps({ step = 0, children: _, parentStep, ...job }) {
+function withoutSteps({ step = 0, parentStep, ...job }) {
+  delete job.children;
   // No retry of a child opens its pipeline again.
   if (parentStep !== undefined) delete job.hasDependents;
   if (step === 0) return job;

@@ -2,6 +2,7 @@
 
 import { shown } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { PIPELINE_REFUSAL } from '../../../migrations/pipelines/index.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GrowthPart } from '../../../state/state-budget.ts';
 import type { Row } from '../../../tables/page.ts';
@@ -13,7 +14,6 @@ import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { nameJob, setSide, updateJob } from '../records/write.ts';
 import { refuseEntries, withEntry } from './append.ts';
-import { PIPELINE_REFUSAL } from '../../../migrations/pipelines/index.ts';
 
 /** What the row of an id takes beside its tenant. */
 const ID_BYTES = 48;
