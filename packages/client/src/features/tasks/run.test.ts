@@ -420,6 +420,8 @@ test.each(Object.keys({ ...LISTENERS, ...WRAPPED }))(
     ),
 );
 
+const DROPPING = LISTENERS['a loop over all() of a wait and two steps'];
+
 test('replays agree on lost waits, whenever the job is cancelled', () =>
   check(
     fc.asyncProperty(
@@ -435,10 +437,15 @@ test('replays agree on lost waits, whenever the job is cancelled', () =>
           }),
         );
         const end = await play(job, code, disturbed);
-        expect(end.result ?? end.error).toBeOneOf([[0, 1, 2], expect.stringMatching(/job_canc/)]);
+        // This all() can fail after its wait has got an event. The code never sees that event, so the next wait is refused.
+        const dropsEvent = listen === DROPPING && job.entries.some(({ kind }) => kind === 'event');
+        const error = dropsEvent ? /job_canc|has lost a race/ : /job_canc/;
+        expect(end.result ?? end.error).toBeOneOf([[0, 1, 2], expect.stringMatching(error)]);
         expect(await play(job, code)).toEqual(end);
       },
     ),
+    150,
+    [[DROPPING, [6, 6, 6], { faults: [undefined, undefined, 'cancel'], turns: [] }]],
   ));
 
 /** With these, the old version gives up a wait whose event a kept run of the new one has got. */
