@@ -15,6 +15,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { retried } from './history/append.ts';
 import { placeAt } from './places.ts';
+import { isPipeline } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { Jobs } from './records/state.ts';
 import { storeJob, updateJob } from './records/write.ts';
@@ -36,6 +37,7 @@ export function reopenFailed(
     if (jobs.stateOf(found.serial) === 'removed') unarchiveSkipped(context, found);
     if (jobs.stateOf(found.serial) !== 'failed') continue;
     const job = jobs.get(found.serial)!;
+    if (isPipeline(job)) continue;
     const runner = state.groups.get(job.runner);
     const isOwn = runner === undefined ? job.group === group.name : runner === group;
     if (

@@ -28,6 +28,11 @@ export function splitStack(text: string): ErrorText {
   return { error: text.slice(0, at), errorStack: text.slice(at + STACK_MARK.length) };
 }
 
+/** An error without the data that the broker has attached. */
+export function withoutAttachment(error: string): string {
+  return error.split(ATTACHMENT_MARK, 1)[0]!;
+}
+
 /** What a queue stores of an error, in at most `bytesMax` bytes. */
 export function storedError(
   state: State,

@@ -13,7 +13,7 @@ import { ensureQueue, refuseAnotherQueue } from '../queues/create.ts';
 import { NOTICE_ERROR_LENGTH_MAX } from './file.ts';
 import { deadLetterId } from './id.ts';
 import { readDeadLetter } from './record.ts';
-import { ATTACHMENT_MARK } from '../ack/error-text.ts';
+import { withoutAttachment } from '../ack/error-text.ts';
 
 /** The most queues that notices may pass through when they become dead letters themselves. */
 const CHAIN_LENGTH_MAX = 16;
@@ -108,6 +108,6 @@ function noticeOf(state: State, row: number): Notice {
     // A notice is not encrypted, and an error may quote the payload.
     errorMessage: group.queue.base.options.encryptionEnabled
       ? ''
-      : record.error.split(ATTACHMENT_MARK, 1)[0]!.slice(0, NOTICE_ERROR_LENGTH_MAX).toWellFormed(),
+      : withoutAttachment(record.error).slice(0, NOTICE_ERROR_LENGTH_MAX).toWellFormed(),
   };
 }

@@ -4,6 +4,7 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { BLOCK_READ_UNITS, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { readDeadLetter } from './record.ts';
+import { withoutAttachment } from '../ack/error-text.ts';
 
 /** Which dead letters are sampled. Absent and empty names match all. */
 export interface DeadLetterSampleFilter {
@@ -45,7 +46,7 @@ export function* readDeadLetterSample(
       letters.push({
         partitionNumber: state.partitions.number.get(partitionRow),
         group,
-        error,
+        error: withoutAttachment(error),
         retryCount: deadLetters.retryCount.get(row),
         failedUs: deadLetters.failedUs.get(row),
         payloadBytes: payload.length,

@@ -9,7 +9,9 @@ import { SIDE, sideKey } from '../../features/jobs/records/keys.ts';
 import { JOB_FLAG, encodeJob } from '../../features/jobs/records/record.ts';
 import { sealSecret } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
+import { completed } from '../../index.ts';
 import { openError } from '../../messaging/ack/error-text.ts';
+import { readDeadLetterSample } from '../../messaging/dead-letters/sample.ts';
 import { EngineDriver, jobsCommand, setMode } from '../../testing.ts';
 import { settle } from '../../testing/pop-mode.ts';
 
@@ -30,6 +32,12 @@ function start(mode = 'ordered', options = {}) {
   const pop = (queue = 'q') => driver.pop({ ...AT, queue, batch: 1 }).messages[0];
   driver.configure('q', options);
   if (mode === 'pop') setMode(driver, { ...AT, options: { deadLetter: 'off' } });
+  const call = (id, { lease, receipt }, child) => {
+    const holder = receipt ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
+    const entries = [{ kind: 'call', json: encodeUtf8('{"kind":"call","name":"c"}') }];
+    const from = find(id).history?.length ?? 0;
+    submit(child, { calls: { id, ...holder, from, suspends: true, entries } });
+  };
   const rewrite = (id, change) => {
     const old = find(id);
     const job = { ...old, ...change };
@@ -58,6 +66,7 @@ function start(mode = 'ordered', options = {}) {
     driver,
     find,
     submit,
+    call,
     pop,
     pass,
     asPipeline: (id, json = '{"n":1}') => asPipeline(id, encodeUtf8(`{"stepState":${json}}`)),
@@ -68,11 +77,7 @@ function start(mode = 'ordered', options = {}) {
     /** Submits a job, which calls a child and is suspended. */
     suspend: (id) => {
       submit({ id, payload: id, group: 'g' });
-      const { lease, receipt } = pop();
-      const holder = receipt ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
-      const entries = [{ kind: 'call', json: encodeUtf8('{"kind":"call","name":"c"}') }];
-      const calls = { id, ...holder, from: 0, suspends: true, entries };
-      submit({ id: `${id}-child`, queue: 'children', keepSeconds: 1 }, { calls });
+      call(id, pop(), { id: `${id}-child`, queue: 'children', keepSeconds: 1 });
     },
     ack: (message, status = 'completed') =>
       message.receipt
@@ -146,7 +151,7 @@ describe.each(['ordered', 'pop'])('in %s mode, a pipeline', (mode) => {
   });
 });
 
-test('a long state is kept whole, and neither the notice nor the record has it', () => {
+test('a long state is kept whole, and is in no notice, sample or record', () => {
   const options = { deadLetterNoticeQueue: 'notices' };
   const { driver, suspend, asPipeline, pass, letters, pop, find } = start('ordered', options);
   const stepState = 'private '.repeat(7000);
@@ -155,6 +160,8 @@ test('a long state is kept whole, and neither the notice nor the record has it',
   pass();
   expect(letters()).toEqual([{ ...LETTER, stepState }]);
   const notice = pop('notices').data.errorMessage;
+  const sample = readDeadLetterSample(driver.replica.view(driver.nowUs), { queue: 'q', limit: 9 });
+  expect(completed(sample).letters.map(({ error }) => error)).toEqual([notice]);
   expect(notice).toMatch(/^the broker no longer .* its children$/);
   expect(JSON.parse(Buffer.from(withLoadedData(driver.engine.state, find('a')).error))).toBe(
     notice,
@@ -176,6 +183,35 @@ test('a sealed state waits for its key, and stays sealed in a queue that is no l
   pass();
   expect(letters()).toEqual([{ ...LETTER, stepState: 'secret' }]);
   expect(Buffer.concat(driver.entries.map((it) => it.payload)).includes('secret')).toBe(false);
+});
+
+test('a seek does not run or complete a pipeline that has failed', () => {
+  const { driver, suspend, asPipeline, pass, find } = start();
+  suspend('a');
+  asPipeline('a');
+  pass();
+  driver.plan({ kind: 'seek', ...AT, target: { kind: 'instant', atUs: 1 } });
+  const { messages } = driver.pop({ ...AT, autoAck: true });
+  expect([messages.map(({ isJob }) => isJob), find('a').state]).toEqual([[undefined], 'failed']);
+});
+
+test('a pipeline that a task calls again fails again', () => {
+  const { driver, submit, pop, pass, find, asPipeline, call, ack } = start();
+  const callAgain = () => call('task', pop('tasks'), { id: 'a', payload: 'a', group: 'g' });
+  submit({ id: 'task', queue: 'tasks' });
+  callAgain();
+  call('a', pop(), { id: 'a-child', queue: 'children' });
+  ack(pop('children'));
+  pass(3);
+  const message = pop();
+  asPipeline('a');
+  ack(message, 'dlq');
+  pass();
+  expect([find('a').state, driver.deadLetters()]).toEqual(['failed', []]);
+  callAgain();
+  expect(find('a').state).toBe('waiting');
+  pass();
+  expect([find('a').state, driver.deadLetters().length]).toEqual(['failed', 1]);
 });
 
 test('a pipeline waits for room on the disk', () => {

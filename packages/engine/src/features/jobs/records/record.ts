@@ -257,9 +257,11 @@ export function isPipeline(job: Job): boolean {
   return job.step > 0 && !isDurable(job);
 }
 
-/** Whether a pipeline's message is unsettled. No worker may get that message. */
+/** Whether a pipeline's message is in its partition, and unsettled. No worker may get that message. */
 export function isOpenPipeline(job: Job): boolean {
-  return isPipeline(job) && isOpenState(job.state) && !hasFlag(job, JOB_FLAG.ACKED);
+  return (
+    isPipeline(job) && isOpenState(job.state) && !isHeldJob(job) && !hasFlag(job, JOB_FLAG.ACKED)
+  );
 }
 
 /** Whether it is open, and its code has been told of a cancellation. */
