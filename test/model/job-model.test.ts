@@ -21,7 +21,7 @@ import { testSeed } from '../support/seeds.ts';
 const AT = { queue: 'q', group: 'g' };
 
 /** How long a result is awaited: after a bare ack, after its announcement, and during a lease. */
-const WAIT_US = { bare: 2e6, announced: 60e6, lease: 100e6 };
+const WAIT_US = { overtakenMin: 2e6, announced: 60e6, lease: 100e6 };
 
 /** Short, in the log, and large enough to travel as bytes. */
 const RESULTS = ['1', '1', `"${'x'.repeat(100)}"`, Buffer.from(`"${'x'.repeat(60_000)}"`)];
@@ -263,16 +263,24 @@ class Run {
     this.#plan({ ...ack, reports: [report] });
     for (const it of earlier) {
       const job = this.#settled(it, 'completed');
-      if (job) job.resultDueUs = Math.max(job.resultDueUs, job.poppedUs + WAIT_US.lease);
+      const resultDueUs = Math.max(
+        this.#driver.nowUs + WAIT_US.overtakenMin,
+        job?.poppedUs + WAIT_US.lease,
+      );
+      if (job) Object.assign(job, { acked: it, resultDueUs });
     }
     const job = this.#settled(message, 'completed');
     if (job === undefined) return;
     Object.assign(job, { result: report.result, resultDueUs: 0 });
     if (report.resultFollows)
-      Object.assign(job, { state: 'running', resultDueUs: this.#driver.nowUs + WAIT_US.announced });
+      Object.assign(job, {
+        state: 'running',
+        acked: message,
+        resultDueUs: this.#driver.nowUs + WAIT_US.announced,
+      });
   }
 
-  /** Sends a result under any delivery so far. Only one that is still held, or that was acked, counts. */
+  /** Sends a result under any delivery so far. Only one that is still held, or whose job may still get a result, counts. */
   complete(): void {
     const message = this.#delivered.at(-this.#dice.between(1, 6));
     const job = this.#jobs.get(message?.data);
@@ -299,7 +307,6 @@ class Run {
       });
   }
 
-  /** Ends the waits for the results of acks that had none. */
   rest(): void {
     this.#driver.wait(3);
   }
@@ -397,8 +404,6 @@ class Run {
     const job = this.#jobs.get(message.data);
     if (job.state !== 'running') return undefined;
     job.state = { completed: 'completed', dlq: 'failed' }[status] ?? 'waiting';
-    if (status === 'completed')
-      Object.assign(job, { acked: message, resultDueUs: this.#driver.nowUs + WAIT_US.bare });
     if (status === 'retry') job.attempts -= 1;
     return job;
   }

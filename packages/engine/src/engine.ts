@@ -17,7 +17,7 @@ import type { CycleStart, EngineOptions, QueueLabels } from './engine-types.ts';
 import { FEATURES } from './features.ts';
 import { DELAYS } from './features/delays/delayed-items.ts';
 import { EphemeralDeclarations } from './features/ephemeral/state.ts';
-import { JobTracker } from './features/jobs/events.ts';
+import { JobTracker } from './features/jobs/hooks/tracker.ts';
 import { QUOTA_CHECKS } from './features/quotas/checks.ts';
 import { ephemeralAllowanceOf } from './features/quotas/usage.ts';
 import { Schedules } from './features/schedules/state.ts';

@@ -80,7 +80,15 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
   {
     name: 'job-outlives-message',
     what: 'a job stays open when its message is removed',
-    install: () => replaceMethod(JobTracker.prototype, 'trimmed', () => () => {}),
+    install: () =>
+      replaceMethod(
+        JobTracker.prototype,
+        'moved',
+        (moved) =>
+          function (row, group, ranges) {
+            if (group !== undefined) moved.call(this, row, group, ranges);
+          },
+      ),
   },
   {
     name: 'cancelled-job-counted',

@@ -7,8 +7,13 @@ import type {
   Access,
   AckOutcome,
   Command,
+  CursorDeleteEffect,
+  CursorPutEffect,
   Effect,
   EncodedLinks,
+  HandoutPutEffect,
+  HandoutResetEffect,
+  HandoutSettleEffect,
   LinkedBlock,
   Outcome,
   PushCommand,
@@ -21,7 +26,7 @@ import { ColdSweep, LoadWait } from './cold-sweep.ts';
 import { Discoveries } from './discoveries.ts';
 import type { Demand, Removal, RemovalStep, RiderDecision } from './feature-types.ts';
 import { IdMatcher } from './id-matcher.ts';
-import type { JobEvents } from './job-events.ts';
+import type { JobHooks } from './job-hooks.ts';
 import { LetterBudget } from './letter-budget.ts';
 import type { EngineLimits } from './limits.ts';
 import { budgetedPartitions, SpentCounters } from './numbers.ts';
@@ -108,6 +113,14 @@ export interface Delays {
   refuse(context: PlanContext, push: PushCommand): Refused | undefined;
 }
 
+/** The effects on one cursor or its hand-outs. */
+export type MoveEffect =
+  | CursorPutEffect
+  | CursorDeleteEffect
+  | HandoutPutEffect
+  | HandoutSettleEffect
+  | HandoutResetEffect;
+
 /** Sees each effect that the leader plans, before it is applied. */
 export interface EffectObserver {
   noteEffect(state: State, effect: Effect): void;
@@ -121,7 +134,7 @@ export interface PlanDependencies {
   readonly features: FeaturePlanner;
   readonly quotas: QuotaChecks;
   readonly delays: Delays;
-  readonly jobsOf: (context: PlanContext) => JobEvents;
+  readonly jobsOf: (context: PlanContext) => JobHooks;
 }
 
 /** The cleaner's search for tombstones in a lane whose next keys have no room. */
@@ -141,7 +154,7 @@ export class PlanContext {
   readonly features: FeaturePlanner;
   readonly quotas: QuotaChecks;
   readonly delays: Delays;
-  readonly jobs: JobEvents;
+  readonly jobs: JobHooks;
   readonly letters: LetterBudget;
   /** The numbers of the dead letters whose notices the current command or sweep has yet to append. */
   readonly noticesDue: number[] = [];
@@ -301,14 +314,21 @@ export class PlanContext {
   }
 
   /** Writes an effect to the entry and applies it. */
-  emit(effect: Effect): void {
+  emit(effect: Exclude<Effect, MoveEffect>): void {
+    this.#write(effect);
+  }
+
+  /** The same for an effect that may pass jobs. The caller must tell them, as `messaging/groups/moves.ts` does. */
+  emitMove(effect: MoveEffect): void {
+    this.#write(effect);
+  }
+
+  #write(effect: Effect): void {
     this.writesBegun += 1;
     this.head.effect(effect);
     this.checkStepBytes();
     this.activity?.noteEffect(this.state, effect);
-    const updateJobs = this.state.jobCount === 0 ? undefined : this.jobs.observe(effect);
     this.#applyEffect(this.state, effect);
-    updateJobs?.();
   }
 
   /** `Quarantine.admits` for a partition row. The item is the partition's number, which a rebuild keeps. */

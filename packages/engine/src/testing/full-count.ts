@@ -4,7 +4,7 @@ import { assert } from '@queen-ts/base';
 import { DEFAULT_TENANT, QUEUE_MODE_GROUP, SUBSCRIPTION_START, HELD_US } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
 import { SIDE, sideKey } from '../features/jobs/records/keys.ts';
-import { JOB_FLAG, isDurable, isOpenState } from '../features/jobs/records/record.ts';
+import { isDurable, isOpenState } from '../features/jobs/records/record.ts';
 import type { Job } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { isKafkaOnly } from '../features/kafka-groups/commits.ts';
@@ -257,7 +257,7 @@ function isLastResuming({ state }: EngineView, group: GroupState, partition: num
   for (const job of jobCount === 0 ? [] : rows.jobs()) if (isDurableOf(group, job)) return false;
   if (group.isPopMode) return group.heldHandouts === 0;
   for (const job of jobCount === 0 ? [] : rows.jobs()) {
-    if (job.state === 'waiting' && job.flags & JOB_FLAG.SUSPENDED) return false;
+    if (job.phase === 'suspended') return false;
   }
   return true;
 }

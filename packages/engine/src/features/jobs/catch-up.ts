@@ -5,11 +5,11 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork } from '../../state/work.ts';
 import { dependenciesOf, failureOf, hasFailed } from './dependencies/links.ts';
+import { endJob } from './lifecycle/raise.ts';
 import { SIDE, sideKey } from './records/keys.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { Jobs } from './records/state.ts';
-import { endJob } from './records/write.ts';
 import { JOB_ENDS, applySweeps } from './sweep.ts';
 
 /** How many dependencies, at any depth, one request looks at. */

@@ -6,14 +6,15 @@ import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
-import { cancelJob, endLeases, requestCancellation } from './cancellation/cancel.ts';
+import { endLeases, requestCancellation } from './cancellation/cancel.ts';
+import { withholdJob } from './cancellation/unblock.ts';
 import { CatchUp } from './catch-up.ts';
 import { giveUp } from './children/abort.ts';
+import { raise } from './lifecycle/raise.ts';
+import { eventOfSuccess, lacksResult } from './lifecycle/reports.ts';
 import { groupsAt } from './places.ts';
 import {
-  JOB_FLAG,
   awaitsResult,
-  hasFlag,
   isCancelledJob,
   isCancelling,
   isJobFor,
@@ -25,14 +26,7 @@ import type { Job } from './records/record.ts';
 import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
 import { lacksKeyFor } from './records/secrets.ts';
 import { isInLease } from './sweep.ts';
-import {
-  completionOf,
-  endsCancelled,
-  lacksResult,
-  storeProgress,
-  updateJob,
-} from './records/write.ts';
-import { refuseResults } from './records/room.ts';
+import { fitProgress, refuseResults } from './records/room.ts';
 
 type Change = CommandOf<'changeJob'>;
 
@@ -44,6 +38,11 @@ const refused = (code: Refused['code'], message: string): Refused => ({
 
 const NO_ROOM =
   "the state's memory budget or the tenant's quota still has no room for this result: free some, or send a shorter one";
+
+const TOO_LATE = refused(
+  'job_ended',
+  'the job was completed without a result, and its waits have gone on: send the result with the ack, or ack with "resultFollows": true',
+);
 
 /** The refusal of a worker that does not hold its job. */
 export const NOT_HELD = refused(
@@ -77,33 +76,40 @@ export function planChangeJob(
   const job = jobToChange(context, id, action === 'cancel' ? 'produce' : 'consume');
   if ('kind' in job) return job;
   if (action === 'cancel') {
-    const flag = command.force === true ? JOB_FLAG.FORCED : 0;
-    const ended = isOpenState(job.state) ? requestCancellation(context, job, { flag }) : job;
+    const cause = command.force === true ? 'force' : 'request';
+    const ended = isOpenState(job.state) ? requestCancellation(context, job, cause) : job;
     if (ended.state === 'failed') giveUp(context, ended);
     if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);
     return { kind: 'changeJob', state: ended.state, cancelling: isCancelling(ended) || undefined };
   }
+  const isFinal = job.state === 'completed' && job.result === undefined && !lacksResult(job);
+  if (action === 'complete' && isFinal && command.result !== undefined) return TOO_LATE;
   if (!isOpenState(job.state) && !(action === 'complete' ? lacksResult(job) : awaitsResult(job)))
     return { kind: 'changeJob', state: job.state };
   const holder = holderOf(scope, command, job);
   if (holder === undefined) return NOT_HELD;
   const refusal = lacksKeyFor(state, job) ? LEADER_LACKS_KEY : refuseResults(context, [command]);
   if (refusal !== undefined) return refusal;
-  let changed: Job;
-  if (action === 'complete' && endsCancelled(job, command)) changed = cancelJob(context, job);
-  else if (action === 'complete') {
-    const change = completionOf(context, job, command);
-    const isLost = change.error !== undefined;
+  if (action === 'progress') {
+    const event = {
+      kind: 'reported',
+      error: job.error,
+      progress: fitProgress(context, job, progress),
+    } as const;
+    return { kind: 'changeJob', state: raise(context, job, event).state };
+  }
+  let event = eventOfSuccess(context, job, command);
+  if (event.kind === 'completed') {
     // The first result without room ends its job. A later one changes nothing, so its worker is told.
-    if (isLost && isResultLost(job) && command.result !== undefined)
+    if (event.error !== undefined && isResultLost(job) && command.result !== undefined)
       return refused('state_full', NO_ROOM);
-    const early = holder !== 0 && {
-      runner: holder,
-      flags: (isLost ? change.flags : change.flags & ~JOB_FLAG.BARE) | JOB_FLAG.UNACKED,
-      acker: isLost ? markOf(command) : job.acker,
-    };
-    changed = updateJob(context, job, { ...change, ...early });
-  } else changed = storeProgress(context, job, progress);
+    if (holder !== 0)
+      event = event.error
+        ? { ...event, unsettledBy: holder, acker: markOf(command) }
+        : { ...event, unsettledBy: holder, isBare: false };
+  }
+  const changed = raise(context, job, event);
+  if (isCancelledJob(changed)) withholdJob(context, changed);
   return { kind: 'changeJob', state: changed.state };
 }
 
@@ -123,7 +129,7 @@ export function holderOf(scope: Scope, command: JobHolder, job: Job): number | u
     )
   )
     return undefined;
-  if (hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.BARE)) {
+  if (job.phase === 'acked' || lacksResult(job)) {
     const mark = markOf(command);
     return (job.acker ?? mark) === mark ? 0 : undefined;
   }

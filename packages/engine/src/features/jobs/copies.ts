@@ -2,7 +2,7 @@
 // their workers wrote. A link goes by names, because a record outlasts the copy, its partition and its queue.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import {
@@ -15,8 +15,8 @@ import {
   sideKey,
 } from './records/keys.ts';
 import type { Job } from './records/record.ts';
+import { keepLink } from './records/side-rows.ts';
 import { Jobs } from './records/state.ts';
-import { keepLink } from './records/write.ts';
 
 type Tenant = Pick<Scope, 'state' | 'tenant'>;
 

@@ -22,12 +22,14 @@ import { wakeJob } from './history/append.ts';
 import { reviewEventId } from './history/events.ts';
 import { reviewKeptChildren } from './finished.ts';
 import { stepAbort } from './children/abort.ts';
+import { hasStaleLinks } from './lifecycle/deadlines.ts';
+import { amend, endJob, raise } from './lifecycle/raise.ts';
+import { keepLink, setSide } from './records/side-rows.ts';
 import { stepResume } from './suspension/resume.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
 import { isAwaited, isYetToBePassed, rowNamed } from './places.ts';
 import { reviewProvisional, stepCursors } from './cancellation/provisional-cursors.ts';
-import { phaseOf } from './records/phases.ts';
 import {
   JOB_FLAG,
   hasBriefEnd,
@@ -42,14 +44,6 @@ import { Jobs } from './records/state.ts';
 import { resumeSweep } from './sweep.ts';
 import { removeJob, reviewFormerPlace, reviewTombstone } from './cancellation/tombstones.ts';
 import { stepCancellation, stepUnblock } from './cancellation/unblock.ts';
-import {
-  endJob,
-  giveUpResult,
-  hasStaleLinks,
-  keepLink,
-  setSide,
-  storeJob,
-} from './records/write.ts';
 import { failPipeline, stepChildRetry } from '../../migrations/pipelines/index.ts';
 
 /** When a record that is still needed, or that is set aside, is checked again, at the earliest. */
@@ -153,14 +147,15 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
 function planRecord(context: PlanContext, job: Job): void {
   if (setsAside(context, job)) return;
   if (overdueUs(job) <= context.state.nowUs)
-    return void requestCancellation(context, job, { flag: JOB_FLAG.OVERDUE });
-  switch (phaseOf(job)) {
+    return void requestCancellation(context, job, 'deadline');
+  switch (job.phase) {
     case 'held':
       return releaseInOrder(context, job);
     case 'suspended':
       return isDurable(job) ? wakeJob(context, job) : failPipeline(context, job);
     case 'acked':
-      return giveUpResult(context, job);
+    case 'overtaken':
+      return void raise(context, job, { kind: 'resultOverdue' });
     case 'finished':
       return hasStaleLinks(job) ? void unlinkDependencies(context, job) : expire(context, job);
     default:
@@ -172,8 +167,7 @@ function planRecord(context: PlanContext, job: Job): void {
 function setsAside(context: PlanContext, job: Job): boolean {
   if (context.quarantine.admits({ tenant: job.tenant, name: job.queue }, () => job.id))
     return false;
-  const flags = job.flags & ~JOB_FLAG.PARKED;
-  storeJob(context, job, { ...job, flags }, context.state.nowUs + RECHECK_US);
+  amend(context, job, { kind: 'postponed', untilUs: context.state.nowUs + RECHECK_US });
   return true;
 }
 
@@ -197,8 +191,7 @@ function mayStore({ isDiskFull, state }: PlanContext): boolean {
 }
 
 function park(context: PlanContext, job: Job): void {
-  if (!hasFlag(job, JOB_FLAG.PARKED))
-    storeJob(context, job, { ...job, flags: job.flags | JOB_FLAG.PARKED }, Infinity);
+  if (!hasFlag(job, JOB_FLAG.PARKED)) amend(context, job, { kind: 'parked' });
 }
 
 /** Returns false if the job is still due. */
@@ -221,7 +214,7 @@ function expire(context: PlanContext, job: Job): void {
   if (edge !== undefined && (!mayStillRun(jobs, edge) || closesExpiredCycle(state, job, edge)))
     return setSide(context, edge);
   if (edge !== undefined || (isWithheld(job) && isYetToBePassed(state, job)))
-    storeJob(context, job, job, recheckUs(state, job));
+    amend(context, job, { kind: 'postponed', untilUs: recheckUs(state, job) });
   else removeJob(context, job.blockers > 0 ? unlinkDependencies(context, job) : job);
 }
 
@@ -232,7 +225,7 @@ function reviewOpen(context: PlanContext, job: Job): void {
   const isRouted = Boolean(state.queues.get(job.places[0]!.queue)?.routing?.readers.length);
   const hopefulFrom = Number(isRouted && job.group === undefined);
   if (job.places.some(({ queue }) => sweeps.hasAnyIn(queue)) || isAwaited(state, job, hopefulFrom))
-    storeJob(context, job, job, recheckUs(state, job));
+    amend(context, job, { kind: 'postponed', untilUs: recheckUs(state, job) });
   else endJob(context, job, 'removed', 'no group has taken it within its ttl');
 }
 

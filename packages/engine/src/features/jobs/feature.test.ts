@@ -140,14 +140,15 @@ test('a plain row in the namespace of jobs can be read and deleted, but not writ
   expect(plan('get', 'plain').results[0].rows).toEqual([]);
 });
 
-test('a record that began as a KV row counts as that row', () => {
+test('a record that began as a KV row counts as any job, and leaves nothing behind', () => {
   const { driver, engine, finish } = start({}, 5);
   const bytes = () => kvUsageOf(engine.state, DEFAULT_TENANT).bytes;
   putJobRow(driver, 'a');
-  const before = bytes();
   driver.cycle(() => engine.planClusterVersion(7));
   finish();
-  expect(bytes()).toBe(before);
+  expect(bytes()).toBe(
+    engine.state.feature(Jobs).lists.tallyOf({ tenant: DEFAULT_TENANT, queue: 'q' }).bytes,
+  );
   expect(dump(restoredFrom(driver))).toEqual(dump(engine));
   driver.wait(601);
   finish();

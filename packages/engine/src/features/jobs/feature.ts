@@ -9,6 +9,7 @@ import type { State } from '../../state/state.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { decodePage } from './archive/page.ts';
 import { ARCHIVE_PASSES } from './archive/pass.ts';
+import { applyRun } from './plain/runs.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { planRetryJob } from './dependencies/repair.ts';
@@ -19,7 +20,6 @@ import { JOB_UPKEEP } from './due.ts';
 import { KEEP_FINISHED, PAGE_EXPIRY, planRemoveJobs } from './finished.ts';
 import { pageCountOf, pagesOf } from './records/checkpoint.ts';
 import { WIDE, lastNumber } from './records/keys.ts';
-import { applyRun } from './records/plain.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
 import { Jobs } from './records/state.ts';
 import { FAIL_PIPELINES, PIPELINE_REFUSAL } from '../../migrations/pipelines/index.ts';
@@ -144,6 +144,7 @@ function* dump(state: State): Generator<string> {
   for (const { number, jobCount } of state.queues.values())
     if (jobCount > 0) yield `job places in queue ${number}: ${jobCount}`;
   const readable = (name: string, it: unknown): unknown => {
+    if (name === 'phase') return undefined;
     if (/^(submitter|step|parent|parentStep|endByUs)$/.test(name) && it === 0) return undefined;
     return it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
   };

@@ -29,6 +29,7 @@ import {
   mayStillRun,
   unlinkDependencies,
 } from './dependencies/links.ts';
+import { amend } from './lifecycle/raise.ts';
 import { isUnsettled } from './places.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from './records/keys.ts';
 import type { FinishedJobs, JobTally, QueueJobs } from './records/lists.ts';
@@ -42,8 +43,8 @@ import {
   mayRunAgain,
 } from './records/record.ts';
 import type { Job } from './records/record.ts';
+import { emitSide, keeperReview, setSide } from './records/side-rows.ts';
 import { Jobs } from './records/state.ts';
-import { reviewKeptLater, setSide, storeJob } from './records/write.ts';
 
 /** A record outlasts `keepFinishedJobs` until this long after its end, so that its waits can read it. */
 const GRACE_US = 1_000_000;
@@ -120,7 +121,7 @@ function removeArchived(
 /** The same without a caller. A job that is needed comes back into memory, and expires once nothing needs it. */
 function expireArchived(context: PlanContext, page: JobPage, slots: readonly Slot[]): void {
   for (const job of removeArchived(context, page, slots).needed)
-    storeJob(context, job, job, context.state.nowUs);
+    amend(context, job, { kind: 'postponed', untilUs: context.state.nowUs });
 }
 
 /** Handles the pages that are due. */
@@ -167,6 +168,10 @@ export function reviewKeptChildren(
   else setSide(context, key, numbersKey(0), dueUs === Infinity ? undefined : dueUs);
   const [next] = jobs.side.rows({ prefix: sideKey(tenant, SIDE.KEEPER, parent), after: key });
   if (goesOn) reviewKeptLater(context, next?.key.slice());
+}
+
+function reviewKeptLater(context: PlanContext, key: Uint8Array | undefined): void {
+  if (key !== undefined) emitSide(context, keeperReview(context.state, key));
 }
 
 function admitsPage({ quarantine }: PlanContext, { tenant, queue, number }: JobPage): boolean {
@@ -296,7 +301,7 @@ function keepNewest(context: PlanContext, owner: Owner): number | undefined {
   );
   const result = isAdmitted ? removeFinished(context, job) : undefined;
   // Its expiry removes it once nothing needs it.
-  if (result === 'needed') storeJob(context, job, job, state.nowUs);
+  if (result === 'needed') amend(context, job, { kind: 'postponed', untilUs: state.nowUs });
   if (result !== 'again') index.delete(oldest);
   return undefined;
 }

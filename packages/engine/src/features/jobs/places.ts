@@ -3,7 +3,7 @@
 import { encodeUtf8, putUtf8 } from '@queen-ts/base';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { unsettledRun } from '../../state/handouts.ts';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
@@ -100,7 +100,7 @@ export function isYetToBePassed(state: State, job: Job): boolean {
   return hasFlag(job, JOB_FLAG.UNACKED) ? isUnsettled(state, job) : isAwaited(state, job, Infinity);
 }
 
-/** See `JobEvents.fittingEnd`. */
+/** See `JobHooks.fittingEnd`. */
 export function fittingEnd(
   state: State,
   row: number,
@@ -161,4 +161,27 @@ export function eachJobIn(
     if (concernsGroup(job, group)) visit(job, place.offset);
     offset = place.offset + 1;
   }
+}
+
+/** The job at an offset, if the deliveries and acks of the group concern it. */
+export function jobAt(state: State, { group, row }: GroupAt, offset: number): Job | undefined {
+  const job = state.feature(Jobs).at(placeAt(state, row, offset));
+  return job !== undefined && concernsGroup(job, group) ? job : undefined;
+}
+
+/** See `JobHooks.unsteppedEnd`. */
+export function unsteppedEnd(
+  state: State,
+  at: GroupAt,
+  [from, toExclusive]: readonly [number, number],
+  countMax: number,
+): number {
+  let offset = from;
+  for (let left = countMax; left > 0; left -= 1) {
+    const found = state.feature(Jobs).places.steppedFrom(placeAt(state, at.row, offset));
+    if (found === undefined || found.offset >= toExclusive) return toExclusive;
+    if (jobAt(state, at, found.offset) !== undefined) return found.offset;
+    offset = found.offset + 1;
+  }
+  return offset;
 }

@@ -10,12 +10,13 @@ import { archivedIn } from './archive/page.ts';
 import { dropPage, hashOfPartition, vacate } from './archive/pages.ts';
 import { removeJob } from './cancellation/tombstones.ts';
 import { copyKey } from './copies.ts';
+import { amend, endJob } from './lifecycle/raise.ts';
 import { BEYOND, SIDE, lastNumber, placeIn, sideKey, splitSideKey } from './records/keys.ts';
 import { isInPartitions } from './records/record.ts';
 import type { Job } from './records/record.ts';
+import { setSide } from './records/side-rows.ts';
 import { Jobs } from './records/state.ts';
 import { JOB_ENDS } from './sweep.ts';
-import { endJob, setSide, storeJob } from './records/write.ts';
 
 /** A step tests this many filters of pages in place of one row. */
 const FILTERS_PER_ROW = 8;
@@ -32,7 +33,7 @@ export const HELD_JOBS: QueueMessages = {
     const taken = earlier(jobs.places.firstHeld(queue.number, stepRowsMax));
     for (const job of taken) endJob(context, job, end, cause);
     const kept = earlier(jobs.places.firstKept(queue.number, stepRowsMax - taken.length));
-    for (const job of kept) storeJob(context, job, { ...job, places: [] });
+    for (const job of kept) amend(context, job, { kind: 'dropped' });
     const left = stepRowsMax - taken.length - kept.length;
     const merged =
       beforeUs === undefined && left > 0

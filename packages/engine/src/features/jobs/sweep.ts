@@ -7,16 +7,18 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
+import { amend, endJob, raise } from './lifecycle/raise.ts';
+import { completeJob } from './lifecycle/reports.ts';
+import type { Acked } from './lifecycle/reports.ts';
+import { completePlainJob } from './plain/runs.ts';
 import { BEYOND, SIDE, lastNumber, sideKey } from './records/keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
-import { completePlainJob } from './records/plain.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState } from './records/record.ts';
+import { setSide } from './records/side-rows.ts';
 import { decodeSweep } from './records/sweep-index.ts';
 import type { SweptRange } from './records/sweep-index.ts';
 import { Jobs } from './records/state.ts';
-import { clearFlag, completeJob, endJob, setSide, updateJob } from './records/write.ts';
-import type { Acked } from './records/write.ts';
 
 /** The names are stored. */
 export const JOB_ENDS = {
@@ -137,7 +139,7 @@ function visit(context: PlanContext, sweep: Sweep, job: Job, place: JobPlace): v
     job.state === 'completed' &&
     !isUnsettled(context.state, job)
   )
-    clearFlag(context, job, JOB_FLAG.UNACKED);
+    amend(context, job, { kind: 'settled' });
 }
 
 /** The stored sweep of an ack that has settled a job's message or a copy. */
@@ -170,8 +172,8 @@ function judge(context: PlanContext, sweep: Sweep, job: Job, place: JobPlace): v
   ) {
     const [end, text] = JOB_ENDS[cause];
     endJob(context, job, end, text);
-  } else if (job.state === 'running' && !isWithWorker(state, job))
-    updateJob(context, job, { state: 'waiting' });
+  } else if (job.phase === 'running' && !isWithWorker(state, job))
+    raise(context, job, { kind: 'returned', isRefunded: false });
 }
 
 /** Whether the group that got a job last has a lease or a receipt for it, live or expired. */

@@ -48,7 +48,7 @@ export function planDeleteTenant(
       counts.partitionsDeleted += partitions.count;
       context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
     }
-    for (const it of deleted) context.jobs.abandoned(it, 'queueDeleted');
+    for (const it of deleted) context.jobs.queueChanged(it, { cause: 'queueDeleted' });
   }
   if ([...state.deletedTurns.of(tenant)].some(({ number }) => number < queueEnd)) {
     planHousekeeping(context, limits.stepRowsMax);

@@ -5,6 +5,7 @@ import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
 import { planPurgeDeadLetters } from '../../messaging/dead-letters/delete.ts';
 import { endFailurePause } from '../../messaging/flow-control/failure-pauses.ts';
 import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { putCursor } from '../../messaging/groups/moves.ts';
 import { purgeLanes } from '../../messaging/lanes/trim.ts';
 import { trimPartition } from '../../messaging/retention/retention.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -124,6 +125,6 @@ function endBackoffs(context: PlanContext, queue: QueueState, row: number): void
     const cursorRow = group.backoffs === 0 ? 0 : cursors.find(row, group.number);
     if (cursors.backoffUntilUs(cursorRow) <= state.nowUs) continue;
     if (cursors.next.get(cursorRow) >= state.partitions.logStart.get(row)) continue;
-    context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
+    putCursor(context, withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
   }
 }

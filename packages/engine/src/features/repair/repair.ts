@@ -4,6 +4,7 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import { EFFECT, EXIT } from '@queen-ts/protocol';
 import type { CommandOf, Id128, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { putCursor, putHandout, settleHandouts } from '../../messaging/groups/moves.ts';
 import { newCursor } from '../../state/cursors.ts';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -85,7 +86,7 @@ function repairOrdered(
   const isRevoked = cursorRow !== 0 && state.cursors.isLeased(cursorRow, state.nowUs);
   const free = withRetries(released(cursor), { backoffUntilUs: 0 });
   if (action === 'retry') {
-    context.emit(free);
+    putCursor(context, free);
     return { isRevoked, deadLetter: undefined };
   }
   let deadLetter: Id128 | undefined;
@@ -99,7 +100,7 @@ function repairOrdered(
     };
     deadLetter = file(context, letter, error, last);
   }
-  context.emit({ ...movedTo(free, offset + 1), ...NO_ATTEMPT });
+  putCursor(context, { ...movedTo(free, offset + 1), ...NO_ATTEMPT });
   return { isRevoked, deadLetter };
 }
 
@@ -119,7 +120,7 @@ function repairShared(
   if (action === 'retry') {
     if (handout === undefined) return NOTHING;
     const charged = isRevoked ? refunded(handout) : handout.charged;
-    context.emit({ ...handout, charged, ...waiting(state.nowUs) });
+    putHandout(context, { ...handout, charged, ...waiting(state.nowUs) });
     return { isRevoked, deadLetter: undefined };
   }
   const partition = state.partitions.number.get(target.row);
@@ -134,7 +135,7 @@ function repairShared(
         )
       : undefined;
   const exit = action === 'dlq' ? EXIT.DEAD_LETTERED : EXIT.DROPPED;
-  context.emit({ kind: EFFECT.HANDOUT_SETTLE, ...place, count: 1, exit });
+  settleHandouts(context, { kind: EFFECT.HANDOUT_SETTLE, ...place, count: 1, exit });
   return { isRevoked, deadLetter };
 }
 

@@ -5,6 +5,7 @@ import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
 import { HELD_US } from '@queen-ts/protocol';
 import { endFailurePause } from '../../messaging/flow-control/failure-pauses.ts';
 import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { putCursor, putHandout } from '../../messaging/groups/moves.ts';
 import { isLeased, readHandout, waiting } from '../../messaging/pop-mode/handout-row.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
@@ -58,7 +59,7 @@ export function planRetryGroup(
     if (group.isPopMode) {
       if (!retryMessages(context, group, cursorRow, pass)) break;
     } else if (isBackoff(state, state.cursors.backoffUntilUs(cursorRow))) {
-      context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
+      putCursor(context, withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
       pass.retried += 1;
       pass.left -= 1;
     }
@@ -100,7 +101,7 @@ function retryMessages(
       !isBackoff(state, readyUs(state, row, group))
     )
       continue;
-    context.emit({ ...readHandout(state, row), ...waiting(nowUs) });
+    putHandout(context, { ...readHandout(state, row), ...waiting(nowUs) });
     pass.retried += 1;
     pass.left -= 1;
   }

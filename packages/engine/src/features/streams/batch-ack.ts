@@ -7,10 +7,11 @@ import { searchBatch } from '../../messaging/ack/ack-search.ts';
 import { settle } from '../../messaging/ack/settle.ts';
 import { deadLetterCostMax } from '../../messaging/dead-letters/file.ts';
 import { readCursor, released, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { putCursor } from '../../messaging/groups/moves.ts';
 import { leasedOffsets } from '../../messaging/pop/gaps.ts';
 import { isConflated } from '../../messaging/pop/leases.ts';
 import { NO_EXPIRIES } from '../../messaging/pop/expiries.ts';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 
@@ -50,7 +51,7 @@ export function prepareBatchAck(
   // A claim has no messages to settle.
   if (leaseFrom === leaseToExclusive) {
     return () => {
-      if (ack.releasesLease) context.emit(released(readCursor(context.state, cursorRow)));
+      if (ack.releasesLease) putCursor(context, released(readCursor(context.state, cursorRow)));
       return { count: 0, isReleased: ack.releasesLease, isDead: false };
     };
   }
@@ -77,7 +78,8 @@ export function prepareBatchAck(
     const { isReleased, deadLettered } = settle(context, settling);
     if (isPartial && !isReleased && cursors.retries.get(cursorRow) !== undefined) {
       // A gate backs off by letting its lease expire. That must not count towards `maxDeliveries`.
-      context.emit(
+      putCursor(
+        context,
         withRetries(readCursor(context.state, cursorRow), { ...NO_EXPIRIES, soloLease: 0 }),
       );
     }

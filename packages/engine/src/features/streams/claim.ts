@@ -2,6 +2,7 @@
 
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { movedTo, NO_ATTEMPT, readCursor, released } from '../../messaging/groups/cursor-row.ts';
+import { putCursor } from '../../messaging/groups/moves.ts';
 import { admitCost } from '../../state/cost.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
@@ -61,7 +62,7 @@ function claim(
   const cursor = readCursor(state, cursorRow);
   if (Math.max(cursor.next, partitions.logStart.get(row)) < tail)
     return { status: 'backlog', name };
-  context.emit({
+  putCursor(context, {
     ...released(movedTo(cursor, tail)),
     ...NO_ATTEMPT,
     leaseId: command.leaseId,

@@ -28,6 +28,7 @@ import type { Mark } from '../../state/erasure-marks.ts';
 import type { Survivor } from '../../state/survivors.ts';
 import type { History } from '../jobs/history/history.ts';
 import type { Job, JobPlace } from '../jobs/records/record.ts';
+import { PHASES, readPhase } from '../jobs/records/phase.ts';
 import type { TimerRow } from '../timers/state.ts';
 
 const HASH = columnOf(Uint8Array, 16, uint(8));
@@ -42,6 +43,7 @@ const orZero = (value: fc.Arbitrary<number>): fc.Arbitrary<number> =>
 export const JOB: fc.Arbitrary<Job> = recordOf(
   {
     serial: LATER,
+    phase: fc.constantFrom(...PHASES),
     state: fc.constantFrom(...JOB_STATES),
     flags: uint(31),
     tenant: fc.oneof(fc.constant(DEFAULT_TENANT), NAME),
@@ -91,7 +93,11 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
       }),
     ),
   },
-  (job) => (job.parent === 0 ? { ...job, parentStep: 0 } : job),
+  (job) => ({
+    ...job,
+    phase: readPhase(job.state, job.flags, job.places),
+    parentStep: job.parent && job.parentStep,
+  }),
 );
 
 /** Headers are in their stored form, and no payload starts like them. */

@@ -6,7 +6,7 @@ import type { AckBudget } from './ack-budget.ts';
 
 /** The verdicts of a command, with one value for each item. */
 export interface AckVerdicts {
-  /** See `LateItems`. */
+  /** By item, the offsets of messages that were completed already, where the queue has jobs and the offset is known. */
   noopOffsets?: Map<number, number>;
   readonly errors: Uint8Array;
   readonly leaseReleased: Uint8Array;

@@ -54,8 +54,10 @@ export function planAck(context: PlanContext, command: AckCommand): AckOutcome {
   for (let i = rest.position; i < targets.length; i += 1) {
     refuseTarget({ target: targets[i]!, verdicts }, ACK_ERROR.TOO_MUCH);
   }
-  if ((command.reports ?? verdicts.noopOffsets) !== undefined)
-    context.jobs.ackedLate(command, verdicts);
+  const { noops, noopOffsets } = verdicts;
+  if ((command.reports ?? noopOffsets) !== undefined)
+    for (let item = noops.indexOf(1); item >= 0; item = noops.indexOf(1, item + 1))
+      context.jobs.ackedLate(command, item, noopOffsets?.get(item));
   if (batches.others.length === 0 && batches.queueChanges === 1 && command.itemCount > 1) {
     context.activity?.noteOneQueue(outcome);
   }

@@ -125,11 +125,10 @@ function rangesOfTarget(
 function fileOvertaken(
   context: PlanContext,
   { command, target }: AckWork,
-  { group, cursorRow }: FoundCursor,
+  { group }: FoundCursor,
   { item, offset }: { readonly item: number; readonly offset: number },
 ): void {
-  const marks = { offsets: [offset], items: [item] };
-  const error = context.jobs.failedLate({ cursorRow, command, marks }) ?? DEFAULT_ERROR;
+  const error = context.jobs.ackedLate(command, item, offset) ?? DEFAULT_ERROR;
   const { partition } = target;
   fileDeadLetter(context, { partition, group: group.number, offset, retryCount: 0, error });
 }

@@ -5,7 +5,8 @@
 
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
-import { mayConcernJobs } from '../../state/job-events.ts';
+import { mayConcernJobs } from '../../state/job-hooks.ts';
+import type { CursorMove } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { deadLetterCostMax, fileDeadLetter } from '../dead-letters/file.ts';
@@ -34,7 +35,7 @@ export interface Marks {
 }
 
 /** What settling did. */
-export interface SettleResult {
+export interface SettleResult extends CursorMove {
   readonly isReleased: boolean;
   readonly deadLettered: number;
   /** The offset at which the room for dead letters ran out. Messages from there on are delivered again. */
@@ -71,15 +72,17 @@ export function settle(context: PlanContext, settling: Settling): SettleResult {
 }
 
 function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
-  const errors = context.jobs.publicErrors(settling);
   const statuses = withSkippedStatuses(context, settling.cursorRow, settling.marks);
   const marks =
     statuses === settling.marks.statuses ? settling.marks : { ...settling.marks, statuses };
-  const shown =
-    errors === settling.command.errors && marks === settling.marks
-      ? settling
-      : { ...settling, marks, command: { ...settling.command, errors } };
-  return context.jobs.settling(settling, () => moveCursor(context, shown));
+  return context.jobs.settling(settling, (errors) =>
+    moveCursor(
+      context,
+      errors === settling.command.errors && marks === settling.marks
+        ? settling
+        : { ...settling, marks, command: { ...settling.command, errors } },
+    ),
+  );
 }
 
 function moveCursor(context: PlanContext, settling: Settling): SettleResult {
@@ -99,8 +102,12 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
       countLeased(context, settling.cursorRow, Math.max(moved.next, logStart), head) > 0) ||
     (status === ACK_STATUS.FAILED && !failures.givesUp(head));
   if (isRetried && head >= logStart) {
-    redeliver(context, settling, { cursor: released(moved), offset: head, failures });
-    return { isReleased: true, deadLettered: 0 };
+    const delayedOffset = redeliver(context, settling, {
+      cursor: released(moved),
+      offset: head,
+      failures,
+    });
+    return { isReleased: true, deadLettered: 0, delayedOffset };
   }
   return passHead(context, settling, { cursor: moved, head, failures });
 }
@@ -124,13 +131,13 @@ function complete(context: PlanContext, cursor: CursorPutEffect, next: number): 
   if (next === cursor.next) return { isReleased: false, deadLettered: 0 };
   const moved = movedTo(cursor, next);
   if (cursor.leaseToExclusive > 0 && next >= cursor.leaseToExclusive) {
-    context.emit(settled(moved));
+    context.emitMove(settled(moved));
     return { isReleased: true, deadLettered: 0 };
   }
   // A lease keeps its attempt count as the cursor moves. Without a lease, it is unknown which messages were delivered,
   // so the next delivery is a first attempt.
   const isDelivered = cursor.leaseToExclusive > 0 && cursor.attemptCount > 0;
-  context.emit({ ...moved, ...(isDelivered ? { attemptFrom: next } : NO_ATTEMPT) });
+  context.emitMove({ ...moved, ...(isDelivered ? { attemptFrom: next } : NO_ATTEMPT) });
   return { isReleased: false, deadLettered: 0 };
 }
 
@@ -183,17 +190,24 @@ function passHead(
     offset = marked + 1;
   }
   const moved = settled(movedTo(cursor, offset));
-  if (isRedelivered) redeliver(context, settling, { cursor: moved, offset, failures });
-  else context.emit(moved);
-  return { isReleased: true, deadLettered, ...(isStopped ? { stoppedAt: offset } : {}) };
+  let delayedOffset: number | undefined;
+  if (isRedelivered)
+    delayedOffset = redeliver(context, settling, { cursor: moved, offset, failures });
+  else context.emitMove(moved);
+  return {
+    isReleased: true,
+    deadLettered,
+    delayedOffset,
+    ...(isStopped ? { stoppedAt: offset } : {}),
+  };
 }
 
-/** Writes a released cursor that will deliver `offset` again, and records its failure, backoff and error text. */
+/** Writes a released cursor that will deliver `offset` again, and records its failure, backoff and error text. Returns the offset if a `retry` item delays it. */
 function redeliver(
   context: PlanContext,
   settling: Settling,
   at: { readonly cursor: CursorPutEffect; readonly offset: number; readonly failures: Failures },
-): void {
+): number | undefined {
   const { state } = context;
   const { offset, failures } = at;
   const { status, item } = strongestAt(settling.marks, offset);
@@ -208,12 +222,11 @@ function redeliver(
   if (delayMs >= 0) {
     const backoffUntilUs = delayMs === 0 ? 0 : state.nowUs + delayMs * US_PER_MS;
     cursor = withRetries(cursor, { backoffUntilUs });
-    if (delayMs > 0 && status === ACK_STATUS.RETRY && settling.queue.jobCount > 0)
-      context.jobs.delayed(settling.cursorRow, offset, backoffUntilUs);
   }
-  context.emit(cursor);
+  context.emitMove(cursor);
   const text = errorTexts(settling)(item);
   if (text) noteError(context, settling.queue, cursor, { offset, text });
+  return delayMs > 0 && status === ACK_STATUS.RETRY ? offset : undefined;
 }
 
 /** An upper bound on the cost of a target's dead letters, in bytes. */

@@ -48,7 +48,7 @@ export function planReplayDeadLetter(
   const row = deadLetterRow(state, command.id);
   const partitionRow = row === 0 ? 0 : state.deadLetters.partitionRow.get(row);
   const source = context.scope.queueOf(partitionRow);
-  if (source === undefined || context.jobs.cannotRunAgain(command.job ?? '')) return gone(command);
+  if (source === undefined) return gone(command);
   const record = readDeadMessage(state, row);
   const queue = command.queue ?? source.name;
   const home = state.partitions.names.nameText(partitionRow);
@@ -60,12 +60,12 @@ export function planReplayDeadLetter(
   const headers = withOriginalId(record.headers, record.transactionId);
   const transactionId = originalIdOf(record.headers) ?? record.transactionId;
   const letter = { number, row: partitionRow, offset, transactionId };
-  const jobPriority = context.jobs.priorityOf(letter, source, home);
-  const takesSteps = queue !== source.name && context.jobs.hasSteps(letter, source, home);
+  const job = context.jobs.replaying(letter, command.job);
+  if (job === undefined) return gone(command);
   const refusal =
     refuseLongNames(command, queue, partition) ??
-    (takesSteps ? HAS_STEPS : undefined) ??
-    (isReserved ? refuseReservation(context, source, queue, jobPriority) : undefined) ??
+    (queue !== source.name && job.hasSteps ? HAS_STEPS : undefined) ??
+    (isReserved ? refuseReservation(context, source, queue, job.priority) : undefined) ??
     (isReserved ? refuseGuessedGroup(command, state.groups.get(groupNumber)!) : undefined);
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
@@ -74,7 +74,7 @@ export function planReplayDeadLetter(
     partition,
     headers,
     payload: command.payload ?? record.payload,
-    priority: jobPriority ?? record.priority,
+    priority: job.priority ?? record.priority,
     producerSub: null,
     isSealed: record.isEncrypted,
   };
@@ -91,7 +91,7 @@ export function planReplayDeadLetter(
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
   const target = isReserved ? source : context.scope.queueNamed(queue)!;
-  if (isMoved) context.jobs.replayed(letter, target, partition);
+  if (isMoved) job.onCopied(target, partition);
   if (isMoved && isReserved) {
     const name = encodeUtf8(partition);
     const copyRow = state.partitions.names.find(source.number, name, 0, name.length);

@@ -1,7 +1,7 @@
 // `pauseOnFailure`: pauses a partition for a group instead of giving up its message. The message keeps its
 // counts, so after a resume it gets one more try.
 
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import { BY_FAILURE, PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';

@@ -2,7 +2,7 @@
 // state shows a change only after the flush, so a caller adds each cursor once and does not read it again.
 
 import { EFFECT } from '@queen-ts/protocol';
-import type { NamedBatch } from '../../state/job-events.ts';
+import type { NamedBatch } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 

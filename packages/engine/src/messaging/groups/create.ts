@@ -176,5 +176,7 @@ function put(
     fromUs: group.start.fromUs,
     conflation: group.conflation,
   });
-  return queue.groupByName(group.name)!;
+  const put = queue.groupByName(group.name)!;
+  context.jobs.queueChanged(queue, { cause: 'subscribed', group: put });
+  return put;
 }

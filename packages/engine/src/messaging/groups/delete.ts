@@ -13,6 +13,7 @@ import { clearHandouts } from '../pop-mode/forget.ts';
 import { revokeReceipts } from '../pop-mode/set-mode.ts';
 import { trimPartition } from '../retention/retention.ts';
 import { putRoute } from '../routing/rules.ts';
+import { revokeCursor } from './moves.ts';
 
 /** A deletion that has taken no step for this long has stopped. A cursor created sooner would make it start over. */
 const ABANDONED_AFTER_US = 5_000_000;
@@ -37,8 +38,8 @@ export function planDeleteGroup(
     const { base } = group.queue;
     if (deadLetters === 0) {
       context.emit({ kind: EFFECT.QUEUE_DELETE, queue: group.queue.number });
-      context.jobs.abandoned(group.queue, 'groupDeleted');
-      context.jobs.abandoned(base, 'groupDeleted', name);
+      context.jobs.queueChanged(group.queue, { cause: 'groupDeleted' });
+      context.jobs.queueChanged(base, { cause: 'groupDeleted', group: name });
       return outcome(cursors, true, undefined);
     }
     // The hidden queue stays for the dead letters, without its route and its copies.
@@ -71,7 +72,8 @@ function deleteRows(
   // A recreated cursor counts deliveries from 1 again, so earlier receipts must not match it.
   if (from === 0) revokeReceipts(context, group, false);
   // Any step may be the last that runs.
-  context.jobs.lostCursors(group, command.withRegistration ? ABANDONED_AFTER_US : 0);
+  const delayUs = command.withRegistration ? ABANDONED_AFTER_US : 0;
+  context.jobs.queueChanged(group.queue, { cause: 'cursorsDeleted', group, delayUs });
   let deleted = countedBefore;
   for (let ordinal = from; ordinal < partitions.end; ordinal += 1) {
     if (budget.left <= 0) return outcome(deleted, false, ordinal);
@@ -100,7 +102,7 @@ function deleteRows(
       context.emit({ kind: 'partitionPauseSet', partition, group: group.number, pause: undefined });
     }
     if (cursorRow === 0) continue;
-    context.emit({ kind: EFFECT.CURSOR_DELETE, partition, group: group.number });
+    revokeCursor(context, { kind: EFFECT.CURSOR_DELETE, partition, group: group.number });
     deleted += 1;
   }
   if (!command.withRegistration) {
@@ -122,7 +124,7 @@ function deleteRegistration(context: PlanContext, group: GroupState): boolean {
     revokeReceipts(context, group, true);
     if (wasRegistered) unregister(context, group);
   }
-  context.jobs.abandoned(group.queue.base, 'groupDeleted', group.name);
+  context.jobs.queueChanged(group.queue.base, { cause: 'groupDeleted', group: group.name });
   return wasRegistered;
 }
 

@@ -20,6 +20,7 @@ import { endFailurePause } from '../flow-control/failure-pauses.ts';
 import { forgetHandouts } from '../pop-mode/forget.ts';
 import type { RowBudget } from '../pop-mode/forget.ts';
 import { ensureKnown, refuseGroup } from './create.ts';
+import { putCursor } from './moves.ts';
 
 type Target = SeekTarget | { readonly kind: 'offset'; readonly offset: number };
 
@@ -97,7 +98,7 @@ function seekPartition(context: PlanContext, seeking: Seeking, row: number): boo
   // A group with pop mode history must also forget its hand-outs and exits; others need only a new
   // row.
   if (cursorRow === 0 || !hasHandoutHistory(group)) {
-    context.emit(newCursor(partition, group.number, target));
+    putCursor(context, newCursor(partition, group.number, target));
     return true;
   }
   const { handouts, cursors } = state;
@@ -105,7 +106,7 @@ function seekPartition(context: PlanContext, seeking: Seeking, row: number): boo
   const settled = handouts.settledAhead(cursorRow, cursors.next.get(cursorRow));
   const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
   const { isDone, next, skipped } = forgetHandouts(context, cursorRow, target, seeking.budget);
-  context.emit(newCursor(partition, group.number, next));
+  putCursor(context, newCursor(partition, group.number, next));
   if (seeking.ended === undefined) return isDone;
   const passed = skipped + (isDone ? Math.max(0, target - fresh) : 0);
   if (passed > 0) group.count('skipped', passed);

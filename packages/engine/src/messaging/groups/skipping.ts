@@ -3,7 +3,7 @@
 import { EFFECT, EXIT, HELD_US } from '@queen-ts/protocol';
 import type { CursorPutEffect } from '@queen-ts/protocol';
 import { newCursor } from '../../state/cursors.ts';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { isLeased, readHandout, waiting } from '../pop-mode/handout-row.ts';
@@ -16,6 +16,7 @@ import {
   released,
   withRetries,
 } from './cursor-row.ts';
+import { putCursor, putHandout, settleHandouts } from './moves.ts';
 
 /**
  * If `offset` is skipped, moves the group past it and the skipped ones that follow, and returns true. It must be the
@@ -28,12 +29,12 @@ export function passSkipped(context: PlanContext, at: GroupAt, offset: number): 
   const cursorRow = state.cursors.find(row, group.number);
   const isHandedOut = cursorRow !== 0 && state.handouts.find(cursorRow, offset) !== 0;
   const end = isHandedOut ? offset + 1 : state.skips.nextKept(at, offset);
-  if (cursorRow === 0) context.emit(newCursor(state.partitions.number.get(row), group.number, end));
+  if (cursorRow === 0)
+    putCursor(context, newCursor(state.partitions.number.get(row), group.number, end));
   else if (group.isPopMode) settleSkipped(context, at, offset, end - offset);
   else {
-    const delayed =
-      group.queue.jobCount > 0 ? context.jobs.delayedOffset(at, cursorRow) : undefined;
-    context.emit(passedTo(readCursor(state, cursorRow), end, delayed));
+    const delayed = group.queue.jobCount > 0 ? context.jobs.notesOf(at).delayedOffset : undefined;
+    putCursor(context, passedTo(readCursor(state, cursorRow), end, delayed));
   }
   return true;
 }
@@ -59,7 +60,14 @@ export function passNextSkipped(context: PlanContext, at: GroupAt): void {
 /** Settles skipped offsets as pop mode does, whether or not they are handed out. */
 export function settleSkipped(context: PlanContext, at: GroupAt, offset: number, count = 1): void {
   const [partition, group] = [context.state.partitions.number.get(at.row), at.group.number];
-  context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count, exit: EXIT.ACKED });
+  settleHandouts(context, {
+    kind: EFFECT.HANDOUT_SETTLE,
+    partition,
+    group,
+    offset,
+    count,
+    exit: EXIT.ACKED,
+  });
 }
 
 /** The end of the live lease that keeps a group from passing an offset, or 0. */
@@ -108,7 +116,7 @@ export function stopAtHeld(context: PlanContext, at: GroupAt, offset: number): b
   if (at.group.isPopMode) {
     const row = handouts.find(cursorRow, offset);
     const fresh = { attempt: 1, generation: 0, deliveredUs: nowUs, firstUs: nowUs, worker: 0 };
-    context.emit({
+    putHandout(context, {
       ...(row === 0 ? fresh : readHandout(state, row)),
       kind: EFFECT.HANDOUT_PUT,
       partition,
@@ -128,7 +136,7 @@ export function stopAtHeld(context: PlanContext, at: GroupAt, offset: number): b
     const retries = { ...NO_RETRIES, backoffUntilUs: HELD_US };
     // Conflation skips the older messages now, so that the next claim starts at this one.
     const moved = at.group.conflation ? movedTo(cursor, Math.max(cursor.next, offset)) : cursor;
-    context.emit({ ...moved, ...NO_ATTEMPT, retryCount: 0, retries });
+    putCursor(context, { ...moved, ...NO_ATTEMPT, retryCount: 0, retries });
   }
   return true;
 }

@@ -50,6 +50,7 @@ export function planSubscribe(context: PlanContext, command: SubscribeCommand): 
       fromUs: subscriptionStartUs(state, command.fromUs),
       conflation: group.conflation,
     });
+    context.jobs.queueChanged(queue, { cause: 'subscribed', group });
     progress.queuesUpdated += 1;
   }
   return { kind: 'subscribe', queuesUpdated: progress.queuesUpdated, next: progress };

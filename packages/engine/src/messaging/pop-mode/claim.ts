@@ -19,6 +19,7 @@ import { arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { hashPair } from '../../tables/hash.ts';
 import { readCursor, released } from '../groups/cursor-row.ts';
+import { putCursor, putHandout, settleHandouts } from '../groups/moves.ts';
 import { passNextSkipped, passSkipped, stopAtHeld } from '../groups/skipping.ts';
 import { seedOfTarget, visibleEnd } from '../pop/claiming.ts';
 import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
@@ -181,7 +182,7 @@ function claimTaken(
   const handouts = handOut(context, claiming, { target, cursorRow, offsets: taken.offsets });
   const marks =
     target.queue.jobCount > 0
-      ? context.jobs.delivered(target, taken.spans, claiming.command.autoAck)
+      ? context.jobs.delivered(target, taken.spans, claiming.command.autoAck ? 'autoAck' : 'lease')
       : undefined;
   const { partitions } = state;
   const claim = {
@@ -237,15 +238,15 @@ export function ensureCursor(context: PlanContext, target: ClaimTarget): number 
   const known = cursors.find(row, group.number);
   if (known === 0) {
     const next = Math.max(seedOfTarget(state, target), logStart);
-    context.emit(newCursor(partition, group.number, next));
+    putCursor(context, newCursor(partition, group.number, next));
     return cursors.find(row, group.number);
   }
   // An expired lease from before the change of mode must not accept a late ack after a change back.
-  if (cursors.hasLease(known)) context.emit(released(readCursor(state, known)));
+  if (cursors.hasLease(known)) putCursor(context, released(readCursor(state, known)));
   const fresh = handouts.fresh(known, cursors.next.get(known));
   if (fresh < logStart) {
     group.count('retention', logStart - fresh);
-    context.emit({
+    settleHandouts(context, {
       kind: EFFECT.HANDOUT_SETTLE,
       partition,
       group: group.number,
@@ -373,10 +374,10 @@ function handOut(
   const group = target.group.number;
   if (command.autoAck) {
     target.group.count('acked', offsets.length);
+    const settled = { kind: EFFECT.HANDOUT_SETTLE, partition, group, exit: EXIT.ACKED };
     for (const { from, count } of runsOf(offsets, () => true)) {
       passGap(context, taken, from);
-      const exit = EXIT.ACKED;
-      context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset: from, count, exit });
+      settleHandouts(context, { ...settled, offset: from, count });
     }
     return undefined;
   }
@@ -420,7 +421,7 @@ function handOut(
         : redelivery({ ...readHandout(state, row), count }, fields);
     const chargeMax = batchChargeMax(target.group, effect.failures);
     const isLimited = effect.charged > chargeMax;
-    context.emit(isLimited ? { ...effect, charged: chargeMax } : effect);
+    putHandout(context, isLimited ? { ...effect, charged: chargeMax } : effect);
     if (isLimited) claiming.limited = { cursorRow, handoutRow: handouts.find(cursorRow, from) };
   }
   return receiptFieldsOf(state, cursorRow, offsets);

@@ -6,6 +6,7 @@ import type { HandoutPutEffect } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
+import { putHandout } from '../groups/moves.ts';
 import { EXPIRIES_BEFORE_SOLO } from '../pop/expiries.ts';
 import { readHandout } from './handout-row.ts';
 
@@ -17,7 +18,7 @@ export function batchChargeMax(group: GroupState, failures: number): number {
 /** Counts a delivery that was left uncounted, once its pop turns out to hold no other message. */
 export function chargeSoloDelivery(context: PlanContext, row: number): void {
   const handout = readHandout(context.state, row);
-  context.emit({ ...handout, charged: handout.charged + 1 });
+  putHandout(context, { ...handout, charged: handout.charged + 1 });
 }
 
 /** Whether a message must be the only one in its next delivery. */
@@ -69,6 +70,6 @@ export function spareBatched(context: PlanContext, group: GroupState, row: numbe
   const { handouts } = context.state;
   const handout = readHandout(context.state, row);
   if (handouts.nextOf(handouts.firstOf(handout.claimId)) === 0) return false;
-  context.emit({ ...handout, charged: batchChargeMax(group, handout.failures) });
+  putHandout(context, { ...handout, charged: batchChargeMax(group, handout.failures) });
   return true;
 }

@@ -11,6 +11,7 @@ import { openError } from '../ack/error-text.ts';
 import { fileDeadLetter } from '../dead-letters/file.ts';
 import { deadLetterId } from '../dead-letters/id.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
+import { putHandout, settleHandouts } from '../groups/moves.ts';
 import { batchChargeMax } from './delivery-limit.ts';
 import { readHandout, waiting } from './handout-row.ts';
 
@@ -51,12 +52,12 @@ export function endMessage(
     const cause = reason === END_REASON.RETRIES_EXHAUSTED ? 'failed' : 'expired';
     const isPaused = pauseAfterFailure(context, handout, cause);
     const charged = Math.min(handout.charged, batchChargeMax(group, handout.failures));
-    context.emit({ ...handout, charged, ...waiting(isPaused ? state.nowUs : laterUs) });
+    putHandout(context, { ...handout, charged, ...waiting(isPaused ? state.nowUs : laterUs) });
     return undefined;
   }
   if (isFiled && !context.mayFile) {
     const latestUs = group.queue.options.durableSteps ? state.nowUs + TASK_WAIT_US_MAX : Infinity;
-    context.emit({ ...handout, ...waiting(Math.min(laterUs, latestUs)) });
+    putHandout(context, { ...handout, ...waiting(Math.min(laterUs, latestUs)) });
     group.count('dead_letter_put_off');
     return undefined;
   }
@@ -78,7 +79,7 @@ export function endMessage(
   const exit = isFiled ? EXIT.DEAD_LETTERED : EXIT.DROPPED;
   group.attempts.add(handout.attempt);
   group.count(`${isFiled ? 'dead_lettered' : 'dropped'}:${endReasonName(reason)}`);
-  context.emit({
+  settleHandouts(context, {
     kind: EFFECT.HANDOUT_SETTLE,
     partition,
     group: group.number,
@@ -105,5 +106,12 @@ export function settleLost(context: PlanContext, row: number): void {
   const { partition, group, offset } = readHandout(context.state, row);
   context.state.groups.get(group)?.count('retention');
   const exit = EXIT.RETENTION;
-  context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count: 1, exit });
+  settleHandouts(context, {
+    kind: EFFECT.HANDOUT_SETTLE,
+    partition,
+    group,
+    offset,
+    count: 1,
+    exit,
+  });
 }

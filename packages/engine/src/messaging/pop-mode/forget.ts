@@ -4,6 +4,7 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { revokeCursor } from '../groups/moves.ts';
 
 /** The number of rows that a step may still change. */
 export interface RowBudget {
@@ -51,7 +52,7 @@ export function forgetHandouts(
     fresh = handouts.offset.get(last);
     last = handouts.previous(last);
   }
-  context.emit({
+  revokeCursor(context, {
     kind: EFFECT.HANDOUT_RESET,
     partition: partitions.number.get(cursors.index.partitionOf(cursorRow)),
     group: cursors.index.groupOf(cursorRow),

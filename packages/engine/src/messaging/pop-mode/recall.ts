@@ -3,6 +3,7 @@
 import type { Claim, Id128, PopCommand, PopOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
+import { putHandout } from '../groups/moves.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { runsOf, receiptFieldsOf } from './claim.ts';
 import { isLeased, readHandout } from './handout-row.ts';
@@ -24,7 +25,7 @@ export function recallAttempt(context: PlanContext, command: PopCommand): PopOut
     if (queue !== undefined && isLeased(state, row)) rows.push(row);
   }
   for (const row of rows) {
-    context.emit({ ...readHandout(state, row), claimId: command.leaseId });
+    putHandout(context, { ...readHandout(state, row), claimId: command.leaseId });
   }
   return rows.length === 0 ? undefined : recallHandouts(state, command, command.leaseId);
 }

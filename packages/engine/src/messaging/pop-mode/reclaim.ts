@@ -7,6 +7,7 @@ import type { Id128, ReclaimCommand, ReclaimOutcome, ReclaimProgress } from '@qu
 import { IdChains } from '../../state/id-chains.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
+import { putHandout } from '../groups/moves.ts';
 import { openBlock } from '../stored-blocks.ts';
 import { isLeased, readHandout, waiting } from './handout-row.ts';
 import { ITEM_COST_BYTES, refunded, shortened } from './settle.ts';
@@ -142,7 +143,7 @@ function release(context: PlanContext, row: number, error = ''): boolean {
   const { state } = context;
   if (!isLeased(state, row)) return false;
   const handout = readHandout(state, row);
-  context.emit({
+  putHandout(context, {
     ...handout,
     charged: refunded(handout),
     error: error === '' ? handout.error : error,

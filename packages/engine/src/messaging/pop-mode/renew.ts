@@ -6,6 +6,7 @@ import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
 import type { RenewCommand, RenewOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
+import { putHandout } from '../groups/moves.ts';
 import { isLeased, readHandout } from './handout-row.ts';
 import { ITEM_COST_BYTES } from './settle.ts';
 import { verifyReceipt } from './verify.ts';
@@ -92,5 +93,5 @@ function move(
   if (isExtension && visibleUs === handout.visibleUs) return;
   const generation = (handout.generation + (isExtension ? 0 : 1)) >>> 0;
   group.count(isExtension ? 'renewed:extend' : 'renewed:renew');
-  context.emit({ ...handout, generation, visibleUs });
+  putHandout(context, { ...handout, generation, visibleUs });
 }

@@ -24,6 +24,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { chargeWork, partitionsPerStep } from '../../state/work.ts';
 import { ensureKnown, refuseGroup } from '../groups/create.ts';
 import { NO_ATTEMPT, readCursor, released } from '../groups/cursor-row.ts';
+import { putCursor, putHandout } from '../groups/moves.ts';
 import type { RowBudget } from './forget.ts';
 import { readHandout, waiting } from './handout-row.ts';
 import { ensureKey } from './receipt-keys.ts';
@@ -168,7 +169,7 @@ function endDeliveries(context: PlanContext, group: GroupState): boolean {
     const row = partitions.row(group.endedTo);
     const cursorRow = row === 0 ? 0 : state.cursors.find(row, group.number);
     if (cursorRow !== 0 && state.cursors.hasLease(cursorRow)) {
-      context.emit({ ...released(readCursor(state, cursorRow)), ...NO_ATTEMPT });
+      putCursor(context, { ...released(readCursor(state, cursorRow)), ...NO_ATTEMPT });
     }
     if (cursorRow !== 0 && !freeHandouts(context, group, cursorRow, budget)) return false;
     budget.left -= 1;
@@ -193,7 +194,7 @@ function freeHandouts(
     budget.left -= 1;
     if (handouts.isFree(row, state.nowUs)) continue;
     const untried = { ...waiting(state.nowUs), charged: 0, failures: 0 };
-    context.emit({ ...readHandout(state, row), ...untried });
+    putHandout(context, { ...readHandout(state, row), ...untried });
   }
   group.freedTo = row === 0 ? 0 : handouts.offset.get(row);
   return row === 0;

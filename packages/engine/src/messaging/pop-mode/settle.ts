@@ -15,12 +15,13 @@ import {
 } from '@queen-ts/protocol';
 import type { SettleCommand, SettleOutcome } from '@queen-ts/protocol';
 import { incremented } from '../../state/numbers.ts';
-import { mayConcernJobs } from '../../state/job-events.ts';
+import { mayConcernJobs } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { backoffOf } from '../ack/backoff.ts';
 import { splitStack, storedError } from '../ack/error-text.ts';
+import { putHandout, settleHandouts } from '../groups/moves.ts';
 import { isLastFailure } from './delivery-limit.ts';
 import { endMessage, settleLost } from './end-message.ts';
 import { readHandout, waiting } from './handout-row.ts';
@@ -90,7 +91,14 @@ function settleRun(context: PlanContext, run: Run): void {
   const { partition, group, offset, count } = run;
   if (count === 0) return;
   run.count = 0;
-  context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count, exit: EXIT.ACKED });
+  settleHandouts(context, {
+    kind: EFFECT.HANDOUT_SETTLE,
+    partition,
+    group,
+    offset,
+    count,
+    exit: EXIT.ACKED,
+  });
 }
 
 /** Whether an item asks to complete the message after the run. */
@@ -128,19 +136,9 @@ function settleItem(context: PlanContext, it: Item): void {
   }
   outcome.late[item] = isLate ? 1 : 0;
   if (!mayConcernJobs(group.queue, command)) return applyStatus(context, it, status, named);
-  const {
-    jobs,
-    state: { handouts },
-  } = context;
-  const errors =
-    command.errors &&
-    jobs.publicErrors({
-      cursorRow: handouts.cursorOf(row),
-      command,
-      marks: { items: [item], offsets: [handouts.offset.get(row)] },
-    });
+  const { status: verdict, errors } = context.jobs.settlingHandout(row, command, item);
   const shown = errors === command.errors ? it : { ...it, command: { ...command, errors } };
-  applyStatus(context, shown, jobs.settlingHandout(row, command, item), named);
+  applyStatus(context, shown, verdict, named);
 }
 
 function applyStatus(
@@ -232,7 +230,7 @@ function fail(
     }
     const reason = isExhausted ? END_REASON.RETRIES_EXHAUSTED : END_REASON.MAX_DELIVERIES;
     // Record this failure first, so that the dead letter includes it.
-    context.emit({ ...handout, failures, error });
+    putHandout(context, { ...handout, failures, error });
     end(context, it, { ...at, reason });
     return;
   }
@@ -245,7 +243,7 @@ function fail(
   };
   const waitMs = delayMs >= 0 ? delayMs : backoffOf(backoffMs, group.queue.options, failure);
   const visibleUs = state.nowUs + waitMs * US_PER_MS;
-  context.emit({ ...handout, failures, error, ...waiting(visibleUs) });
+  putHandout(context, { ...handout, failures, error, ...waiting(visibleUs) });
   outcome.results[item] = SETTLED_AS.RETRY_SCHEDULED;
   outcome.visibleUs[item] = visibleUs;
 }
@@ -273,7 +271,7 @@ function giveBack(
   }
   const visibleUs = state.nowUs + Math.max(0, command.delaysMs[item]!) * US_PER_MS;
   const error = shortened(context.state, at.group, command.errors?.[item] ?? '') || handout.error;
-  context.emit({ ...handout, charged, error, ...waiting(visibleUs) });
+  putHandout(context, { ...handout, charged, error, ...waiting(visibleUs) });
   outcome.results[item] = SETTLED_AS.RELEASED;
   outcome.visibleUs[item] = visibleUs;
 }
@@ -299,7 +297,7 @@ function end(
   if (ended === undefined) {
     // No dead letter was filed, so the hand-out keeps the error.
     if (error)
-      context.emit({
+      putHandout(context, {
         ...readHandout(context.state, row),
         error: shortened(context.state, group, error),
       });

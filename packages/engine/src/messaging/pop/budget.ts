@@ -4,7 +4,7 @@
 import type { PopCommand } from '@queen-ts/protocol';
 import { JOB_LIMITS } from '@queen-ts/protocol';
 import { CLAIMED_PARTITIONS_MAX, CONFLATED_WIDTH_MAX } from '../../state/limits.ts';
-import type { JobMarks } from '../../state/job-events.ts';
+import type { JobMarks } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';

@@ -20,8 +20,10 @@ import {
   released,
   withRetries,
 } from '../groups/cursor-row.ts';
+import { putCursor } from '../groups/moves.ts';
 import { passNextSkipped, passSkipped, stopAtHeld } from '../groups/skipping.ts';
 import { claimShared } from '../pop-mode/claim.ts';
+import { BatchLimits } from './batch-limits.ts';
 import { limitForJobs, recordClaim, takeWithinBudget } from './budget.ts';
 import { leaseEndUs, seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
@@ -125,7 +127,8 @@ function claimOrdered(
   const from = group.conflation ? end - 1 : start;
   const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
   if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
-  const batchTo = hasJobs && !group.conflation ? jobs.batchEnd(target, start) : end;
+  const batchTo =
+    hasJobs && !group.conflation ? state.feature(BatchLimits).endOf(target, start) : end;
   const visible = Math.min(end, rest?.toExclusive ?? end, batchTo);
   return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible });
 }
@@ -156,12 +159,12 @@ function deliver(
   if (holdsForeignKey(state, claiming.command, row, spans)) {
     return leaveForeign(state, claiming, target);
   }
-  let marks = hasJobs && autoAck ? jobs.delivered(target, spans, true) : undefined;
+  let marks = hasJobs && autoAck ? jobs.delivered(target, spans, 'autoAck') : undefined;
   const attempt = autoAck
     ? commit(context, cursor, toExclusive)
     : lease(context, claiming, target, { cursor, from: offer.start, toExclusive });
   if (autoAck) passNextSkipped(context, target);
-  else if (hasJobs) marks = jobs.delivered(target, spans, false);
+  else if (hasJobs) marks = jobs.delivered(target, spans, 'lease');
   // Skipped offsets at the end are no sign that the bytes have run out.
   const end = state.skips.isSkipped(target, toExclusive) ? toExclusive : offer.toExclusive;
   recordClaim(state, claiming, { queue, row, from, end, attempt, jobs: marks }, taken);
@@ -244,7 +247,10 @@ function nextOffset(state: State, target: ClaimTarget, cursorRow: number): numbe
 
 /** Moves a cursor past the messages that retention removed before the group got them. */
 function skipRemoved(context: PlanContext, cursorRow: number, next: number): void {
-  context.emit({ ...released(movedTo(readCursor(context.state, cursorRow), next)), ...NO_ATTEMPT });
+  putCursor(context, {
+    ...released(movedTo(readCursor(context.state, cursorRow), next)),
+    ...NO_ATTEMPT,
+  });
 }
 
 /** Passes one step of the hand-outs below `retained`, if more than that are left from pop mode. */
@@ -263,7 +269,7 @@ function skipManyRemoved(context: PlanContext, cursorRow: number, retained: numb
 
 /** Commits on delivery, without a lease. Returns the attempt, which is always the first. */
 function commit(context: PlanContext, cursor: CursorPutEffect, toExclusive: number): number {
-  context.emit({ ...released(movedTo(cursor, toExclusive)), ...NO_ATTEMPT });
+  putCursor(context, { ...released(movedTo(cursor, toExclusive)), ...NO_ATTEMPT });
   return 1;
 }
 
@@ -300,7 +306,7 @@ function lease(
   leased.worker = command.shared?.worker ?? 0;
   leased.attemptFrom = attemptFrom;
   leased.attemptCount = attemptCount;
-  context.emit(leased);
+  putCursor(context, leased);
   noteLimited(context.state, claiming, target.group, target.row);
   return attemptCount;
 }

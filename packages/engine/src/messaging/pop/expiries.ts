@@ -3,7 +3,7 @@
 // while it is alone is given up. A delivery counts when it ends, and not after a `retry` or a release.
 
 import type { CursorPutEffect } from '@queen-ts/protocol';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { backoffOf } from '../ack/backoff.ts';
@@ -18,6 +18,7 @@ import {
   released,
   withRetries,
 } from '../groups/cursor-row.ts';
+import { putCursor, putHandout } from '../groups/moves.ts';
 import { readHandout } from '../pop-mode/handout-row.ts';
 
 const US_PER_MS = 1000;
@@ -71,7 +72,7 @@ function limitReached(
 
 /** Records that the leased message of a cursor row is all that its pop returned. */
 export function markSoloLease(context: PlanContext, cursorRow: number): void {
-  context.emit(withRetries(readCursor(context.state, cursorRow), { soloLease: 1 }));
+  putCursor(context, withRetries(readCursor(context.state, cursorRow), { soloLease: 1 }));
 }
 
 /**
@@ -101,12 +102,12 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
     const batchToExclusive = isSameBatch
       ? Math.min(retries.batchToExclusive, leaseToExclusive)
       : leaseToExclusive;
-    context.emit(withRetries(cursor, { batchExpiries, batchToExclusive }));
+    putCursor(context, withRetries(cursor, { batchExpiries, batchToExclusive }));
     return;
   }
   const offset = leaseToExclusive - 1;
   // The next claim passes a skipped message.
-  if (context.state.skips.isSkipped({ group, row }, offset)) return context.emit(cursor);
+  if (context.state.skips.isSkipped({ group, row }, offset)) return putCursor(context, cursor);
   const retryCount = failuresAt(cursor, offset);
   const deliveries = expiriesAt(cursor, offset) + retryCount + 1;
   const { keepsDeadLetters, options } = group.queue;
@@ -119,7 +120,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
       options.pauseOnFailure === true &&
       pauseAfterFailure(context, { ...cursor, offset }, 'expired');
     const backoffUntilUs = isPaused ? 0 : backoffEndUs(group, expired, offset);
-    context.emit(withRetries(cursor, { soloExpiries, soloOffset: offset, backoffUntilUs }));
+    putCursor(context, withRetries(cursor, { soloExpiries, soloOffset: offset, backoffUntilUs }));
     return;
   }
   if (keepsDeadLetters && !context.jobs.reportsFailure({ ...cursor, offset })) {
@@ -132,7 +133,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
       error,
     });
   } else context.jobs.gaveUp({ ...cursor, offset }, 'Delivered too often without an ack', 0);
-  context.emit({ ...movedTo(cursor, leaseToExclusive), ...NO_ATTEMPT });
+  putCursor(context, { ...movedTo(cursor, leaseToExclusive), ...NO_ATTEMPT });
 }
 
 /**
@@ -169,10 +170,10 @@ export function forgetExpiries(
     const handoutRow = state.handouts.find(cursorRow, offset);
     const charged = state.handouts.failures.get(handoutRow) + 1;
     if (handoutRow !== 0 && state.handouts.charged.get(handoutRow) > charged)
-      context.emit({ ...readHandout(state, handoutRow), charged });
+      putHandout(context, { ...readHandout(state, handoutRow), charged });
   } else if (state.cursors.retries.get(cursorRow) !== undefined) {
     const cursor = readCursor(state, cursorRow);
-    if (expiriesAt(cursor, offset) > 0) context.emit(withRetries(cursor, NO_EXPIRIES));
+    if (expiriesAt(cursor, offset) > 0) putCursor(context, withRetries(cursor, NO_EXPIRIES));
   }
 }
 

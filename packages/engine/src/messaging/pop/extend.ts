@@ -5,6 +5,7 @@ import type { ExtendCommand, ExtendOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { keepWorker } from '../delivery-notes/plan.ts';
 import { readCursor } from '../groups/cursor-row.ts';
+import { putCursor } from '../groups/moves.ts';
 import { hasSlotToRenew } from '../pools/members.ts';
 import { liveLeases, renewableLeases } from './leases.ts';
 
@@ -30,7 +31,7 @@ export function planExtend(context: PlanContext, command: ExtendCommand): Extend
     rows.push(row);
     const expiresUs = Math.max(state.cursors.deliveries.leaseExpiresUs.get(row), wantedUs);
     if (expiresUs > state.cursors.deliveries.leaseExpiresUs.get(row)) {
-      context.emit({ ...readCursor(state, row), leaseExpiresUs: expiresUs });
+      putCursor(context, { ...readCursor(state, row), leaseExpiresUs: expiresUs });
     }
     earliestUs = Math.min(earliestUs, expiresUs);
   }

@@ -78,7 +78,7 @@ export class FirstDeliveries {
     const taken = takeWithinBudget(this.#context, claiming, row, from, end);
     if (holdsForeignKey(state, claiming.command, row, taken.spans)) return false;
     const marks = hasJobs
-      ? jobs.delivered({ group, row }, taken.spans, claiming.command.autoAck)
+      ? jobs.delivered({ group, row }, taken.spans, claiming.command.autoAck ? 'autoAck' : 'lease')
       : undefined;
     const partition = partitions.number.get(row);
     if (claiming.command.autoAck) this.#completions.move(group, partition, taken.toExclusive);

@@ -3,7 +3,7 @@
 
 import type { BlockSpan } from '@queen-ts/protocol';
 import { JOB_LIMITS } from '@queen-ts/protocol';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';

@@ -1,7 +1,7 @@
 // The marks that tell a worker which messages of a claim are jobs.
 
 import type { Claim, PopOutcome } from '@queen-ts/protocol';
-import type { JobMarks } from '../../state/job-events.ts';
+import type { JobMarks } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 
 /** A claim with its marks, if it has any. */
@@ -19,7 +19,7 @@ export function withRecalledMarks({ state, jobs }: PlanContext, outcome: PopOutc
     const group = state.queueOf(row)!.groupByName(outcome.group)!;
     return group.queue.jobCount === 0
       ? claim
-      : withMarks(claim, jobs.marksOf({ group, row }, claim.spans));
+      : withMarks(claim, jobs.delivered({ group, row }, claim.spans, 'repeat'));
   });
   return { ...outcome, claims };
 }

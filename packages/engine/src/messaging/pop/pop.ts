@@ -13,6 +13,7 @@ import { noteWorker } from '../delivery-notes/plan.ts';
 import { popLabels } from '../discovery/pop-labels.ts';
 import { claimWithinLimits } from '../flow-control/throttle.ts';
 import { ensureKnown, ensureRegistered, refuseGroup, seedOfCall } from '../groups/create.ts';
+import { putCursor } from '../groups/moves.ts';
 import { claimPinnedInPool } from '../pools/claim.ts';
 import { memberOf } from '../pools/members.ts';
 import { recallAttempt, receiptsOf } from '../pop-mode/recall.ts';
@@ -187,7 +188,7 @@ function claimPinned(
 function keepSeed(context: PlanContext, group: GroupState, row: number, seed: number): void {
   const { state } = context;
   if (group.name === QUEUE_MODE_GROUP || state.cursors.find(row, group.number) !== 0) return;
-  context.emit(newCursor(state.partitions.number.get(row), group.number, seed));
+  putCursor(context, newCursor(state.partitions.number.get(row), group.number, seed));
 }
 
 function outcomeOf(claiming: Claiming): PopOutcome {

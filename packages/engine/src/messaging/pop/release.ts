@@ -3,6 +3,7 @@
 import type { ReleaseCommand, ReleaseOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { NO_ATTEMPT, readCursor, released } from '../groups/cursor-row.ts';
+import { putCursor } from '../groups/moves.ts';
 import { releaseClaim } from '../pop-mode/reclaim.ts';
 import { liveLeases } from './leases.ts';
 
@@ -20,5 +21,5 @@ export function releaseCursor(context: PlanContext, row: number): void {
     cursor.attemptCount > 1
       ? { attemptFrom: cursor.attemptFrom, attemptCount: cursor.attemptCount - 1 }
       : NO_ATTEMPT;
-  context.emit({ ...released(cursor), ...attempt });
+  putCursor(context, { ...released(cursor), ...attempt });
 }

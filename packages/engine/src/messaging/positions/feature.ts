@@ -17,6 +17,7 @@ import {
   seedOfGroup,
   tooManyGroups,
 } from '../groups/create.ts';
+import { revokeCursor } from '../groups/moves.ts';
 import { hasHandoutHistory, seekToOffset } from '../groups/seek.ts';
 
 /** Most pop mode hand-outs that one transaction may revoke. */
@@ -166,8 +167,8 @@ function forget(context: PlanContext, queue: QueueState, position: Position): vo
     return seekToOffset(context, queue, { group: group.name, row, offset });
   }
   const partition = state.partitions.number.get(row);
-  context.emit({ kind: EFFECT.CURSOR_DELETE, partition, group: group.number });
-  context.jobs.lostCursors(group);
+  revokeCursor(context, { kind: EFFECT.CURSOR_DELETE, partition, group: group.number });
+  context.jobs.queueChanged(group.queue, { cause: 'cursorsDeleted', group, delayUs: 0 });
 }
 
 function partitionRowOf(state: State, queue: QueueState, partition: string): number {

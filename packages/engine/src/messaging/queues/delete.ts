@@ -35,6 +35,6 @@ export function planDeleteQueue(
   noteDeleted(context, queue);
   const deleted = queue.withHidden.reverse();
   for (const { number } of deleted) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
-  for (const it of deleted) context.jobs.abandoned(it, 'queueDeleted');
+  for (const it of deleted) context.jobs.queueChanged(it, { cause: 'queueDeleted' });
   return outcome;
 }

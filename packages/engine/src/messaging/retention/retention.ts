@@ -4,7 +4,7 @@
 
 import type { PrefetchEnd } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
-import type { TrimCause } from '../../state/job-events.ts';
+import type { TrimCause } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { isOldestRouted } from '../../state/routing/routes.ts';
@@ -131,7 +131,10 @@ export function trimPartition(
     retainedBytes: leftBytes,
     oldestUs: left.oldestUs,
   });
-  if (queue.jobCount > 0) context.jobs.trimmed(row, from, cutoffs.cause ?? 'expired');
+  if (queue.jobCount > 0) {
+    const toExclusive = state.partitions.logStart.get(row);
+    context.jobs.moved(row, undefined, [{ cause: cutoffs.cause ?? 'expired', from, toExclusive }]);
+  }
   return isAll;
 }
 
@@ -284,7 +287,7 @@ function progressOf(context: PlanContext, queue: QueueState, row: number): Progr
     const isUnused =
       queue.jobCount > 0 &&
       state.blocks.tails.oldestUs(row) < group.fromUs &&
-      context.jobs.isProvisional({ group, row });
+      context.jobs.notesOf({ group, row }).isProvisional;
     if (cursorRow !== 0 && !isUnused) lowest = Math.min(lowest, state.cursors.next.get(cursorRow));
     else if (group.isRegistered) subscribedUs = Math.min(subscribedUs, group.fromUs);
   }

@@ -3,7 +3,7 @@
 import { ByteWriter, encodeUtf8, hash128 } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '@queen-ts/protocol';
 import type { Candidate, PushCommand } from '@queen-ts/protocol';
-import type { JobOfCopy } from '../../state/job-events.ts';
+import type { OnCopied } from '../../state/job-hooks.ts';
 
 const NO_TRACE = [0, 0, 0, 0] as const;
 const ID = new Uint32Array(ID_WORDS);
@@ -13,7 +13,7 @@ export class Copies {
   count = 0;
   /** The copies that belong to jobs. */
   readonly jobs: {
-    readonly owner: JobOfCopy;
+    readonly onCopied: OnCopied;
     readonly partition: string;
     readonly position: number;
   }[] = [];

@@ -131,12 +131,11 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
     // The route decides where the group starts, so the group takes every copy.
     ensureRegistered(context, hidden, { ...pop, subscription: { mode: 'all' } });
     if (subscription.mode !== 'all')
-      context.jobs.abandoned(
-        source,
-        'subscription',
+      context.jobs.queueChanged(source, {
+        cause: 'subscription',
         group,
-        subscription.mode === 'new' ? undefined : sinceUs,
-      );
+        beforeUs: subscription.mode === 'new' ? undefined : sinceUs,
+      });
     // The first pop gets the first matches. A large entry leaves them to the next cycle.
     if (context.payload.length === 0) planRouting(context);
     return undefined;

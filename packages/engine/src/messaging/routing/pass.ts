@@ -245,15 +245,15 @@ export class Pass {
   /** @param partition that of the copy which the reader has just got, if any. */
   #noteJob({ route, copies }: Reader, append: Append, partition: string | undefined): void {
     const { block, ordinal } = this.#message;
-    const owner = this.#context.jobs.routed(
+    const onCopied = this.#context.jobs.routed(
       route.queue,
       append.partition,
       block.baseOffset + ordinal,
       partition !== undefined,
     );
     this.#budget.left -= JOB_COST_BYTES;
-    if (owner !== 0)
-      copies!.jobs.push({ owner, partition: partition!, position: copies!.count - 1 });
+    if (onCopied !== undefined)
+      copies!.jobs.push({ onCopied, partition: partition!, position: copies!.count - 1 });
   }
 
   /** Returns the partition of the copy. */
@@ -380,7 +380,7 @@ function appendCopies(context: PlanContext, { queue }: Route, copies: Copies): s
   const problem = mayNotFit ? checkPush(context, push) : undefined;
   if (problem !== undefined) return problem.message;
   const { offsets } = planUnchargedPush(context, push);
-  for (const { owner, partition, position } of copies.jobs)
-    context.jobs.copied(owner, queue, partition, offsets[position]!);
+  for (const { onCopied, partition, position } of copies.jobs)
+    onCopied(partition, offsets[position]!);
   return undefined;
 }

@@ -1,6 +1,5 @@
 // Makes jobs of the records that release 0.4.0 wrote as KV rows, in the background or when a request names one.
 
-import { utf8Size } from '@queen-ts/base';
 import {
   isJobId,
   jobIdIn,
@@ -10,31 +9,37 @@ import {
   readInstant,
 } from '@queen-ts/protocol';
 import type { JobValue, KvRow } from '@queen-ts/protocol';
+import { storeJob } from '../../features/jobs/lifecycle/store.ts';
+import { transition } from '../../features/jobs/lifecycle/transition.ts';
+import { readPhase } from '../../features/jobs/records/phase.ts';
 import { readDeadLetter } from '../../messaging/dead-letters/record.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { KV_HEADER_BYTES, KvState, kvRowOf } from '../../features/kv/state.ts';
+import { KvState, kvRowOf } from '../../features/kv/state.ts';
 import { linkToCopy } from '../../features/jobs/copies.ts';
 import { searchPlaces } from './find-places.ts';
 import type { Searched } from './find-places.ts';
 import { isAwaited, placeAt, rowNamed } from '../../features/jobs/places.ts';
-import { JOB_FLAG, isJobFor, isOpenState, newJob } from '../../features/jobs/records/record.ts';
+import { isJobFor, isOpenState, newJob } from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
 import { plainError, sealSecret } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
 import { JOB_ENDS } from '../../features/jobs/sweep.ts';
 import { cancelledOwnerAt } from '../../features/jobs/cancellation/tombstones.ts';
 import { unblockGroupsLater } from '../../features/jobs/cancellation/unblock.ts';
-import { changedJob, storeJob } from '../../features/jobs/records/write.ts';
 
 /** An empty partition is removed too, but no sooner than this after its last use. */
 const PARTITION_IDLE_US_MIN = 86_400_000_000;
 
 const LETTERS_SEARCHED_MAX = 4096;
+
+const UNKNOWN_END = [
+  'removed',
+  'its message was gone or settled before the broker kept its record',
+] as const;
 
 /** The KV row that has the key of a job, and has not become one. */
 export function plainJobRow(state: State, tenant: string, id: string): KvRow | undefined {
@@ -58,7 +63,7 @@ export function unadoptedJob(
 function jobOfValue(
   state: State,
   tenant: string,
-  { key: id, value: json, version, updatedUs }: KvRow,
+  { key: id, version, updatedUs }: KvRow,
   value: JobValue,
 ): Job {
   const dateUs = value.submittedAt === undefined ? undefined : readInstant(value.submittedAt);
@@ -68,27 +73,18 @@ function jobOfValue(
       : Math.max(1, Math.min(updatedUs, state.calendar.logUs(dateUs)));
   const job = newJob({ serial: 0, tenant, id, submittedUs }, { ...value, key: undefined });
   const hasRun = ['running', 'completed', 'failed'].includes(value.state);
-  return changedJob(state, job, {
+  return {
+    ...job,
     ...secretsOfValue(state, job, value),
+    phase: readPhase(value.state, 0, []),
     state: value.state,
-    rowBytes: rowBytesOf(job, json!),
     version,
     updatedUs,
     enteredUs: submittedUs,
     attempts: Number(hasRun),
     startedUs: value.state === 'running' ? updatedUs : 0,
-    flags: value.state === 'running' ? JOB_FLAG.KV_WORKER : 0,
-  });
-}
-
-/** What a record would take as a plain KV row. */
-function rowBytesOf({ tenant, id }: Job, json: string): number {
-  return (
-    ROW_OVERHEAD_BYTES +
-    tableKey(tenant, JOBS_NAMESPACE, id).length +
-    KV_HEADER_BYTES +
-    utf8Size(json)
-  );
+    finishedUs: isOpenState(value.state) ? 0 : updatedUs,
+  };
 }
 
 /** The data of a KV value in its stored form. */
@@ -152,9 +148,8 @@ function adoptJob(context: PlanContext, described: Job, expiresUs = Infinity): J
   }
   if (job.attempts > 0 || (job.progress ?? job.error) !== undefined)
     for (const it of searched) linkIfDelivered(context, job, it);
-  if (isOpenState(job.state) || job.state === 'failed')
-    job = { ...withEnd(state, job, searched), rowBytes: job.rowBytes };
-  job = storeJob(context, undefined, job, expiresUs);
+  if (isOpenState(job.state) || job.state === 'failed') job = withEnd(state, job, searched);
+  job = storeJob(context, undefined, { job, deadlineUs: expiresUs });
   for (const place of job.places) unblockGroupsLater(context, place);
   return job;
 }
@@ -177,23 +172,16 @@ function withEnd(state: State, job: Job, searched: readonly Searched[]): Job {
   const letter = findLetter(state, job, searched);
   if (job.state === 'failed') return { ...job, letter };
   if (letter !== 0 || (job.error !== undefined && job.places.length > 0))
-    return changedJob(state, job, {
-      state: 'failed',
+    return transition(state, job, {
+      kind: 'failed',
       letter,
       error: job.error ?? plainError('its message became a dead letter'),
-    });
+    }).job;
   // A copy that the search has missed may still run.
   if (searched.length > Math.max(1, job.places.length)) return job;
   const cause = job.places.length === 0 ? causeOfLoss(state, job) : undefined;
-  if (cause !== undefined) {
-    const [end, text] = JOB_ENDS[cause];
-    const erased = end === 'erased' && { progress: undefined, extra: undefined };
-    return changedJob(state, job, { state: end, error: plainError(text), ...erased });
-  }
-  return changedJob(state, job, {
-    state: 'removed',
-    error: plainError('its message was gone or settled before the broker kept its record'),
-  });
+  const [end, text] = cause ? JOB_ENDS[cause] : UNKNOWN_END;
+  return transition(state, job, { kind: 'ended', state: end, cause: text }).job;
 }
 
 /** Why a message went before the upgrade, by the rules of release 0.4.0. Undefined if several causes are possible. */

@@ -3,28 +3,25 @@
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { BrokerError, EFFECT, EXIT, NO_OPENER } from '@queen-ts/protocol';
 import { awaitedBy } from '../../features/jobs/dependencies/links.ts';
+import { storeJob } from '../../features/jobs/lifecycle/store.ts';
 import { groupsAt, isAhead, nextOffsetOf, placeAt } from '../../features/jobs/places.ts';
 import { withLoadedData } from '../../features/jobs/records/data.ts';
 import { lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
-import {
-  JOB_FLAG,
-  hasFlag,
-  hasSealedData,
-  isOpenPipeline,
-} from '../../features/jobs/records/record.ts';
+import { hasSealedData, isOpenPipeline } from '../../features/jobs/records/record.ts';
 import type { Job } from '../../features/jobs/records/record.ts';
 import { isSecretJob, openSecretBytes } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
-import { storeJob } from '../../features/jobs/records/write.ts';
+import { flagsWithPhase } from '../../features/jobs/records/phase.ts';
 import { ATTACHMENT_MARK } from '../../messaging/ack/error-text.ts';
 import { fileDeadLetter } from '../../messaging/dead-letters/file.ts';
 import { appendNotices } from '../../messaging/dead-letters/notices.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { NO_ATTEMPT, movedTo, readCursor } from '../../messaging/groups/cursor-row.ts';
+import { putCursor, settleHandouts } from '../../messaging/groups/moves.ts';
 import { leasedUntilUs, passNextSkipped, stopAtHeld } from '../../messaging/groups/skipping.ts';
 import { byQueue, dueRows } from '../../state/background/due-rows.ts';
 import type { BackgroundWork } from '../../state/background/work.ts';
-import type { GroupAt } from '../../state/job-events.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import { sealText } from '../../state/sealed-text.ts';
@@ -65,9 +62,11 @@ export function failPipeline(context: PlanContext, job: Job): void {
 function putOff(context: PlanContext, job: Job): void {
   const { nowUs } = context.state;
   const jobs = context.state.feature(Jobs);
-  const flag = job.state === 'waiting' ? JOB_FLAG.SUSPENDED : 0;
-  if ((flag !== 0 && !hasFlag(job, flag)) || jobs.deadlineOf(job) <= nowUs)
-    storeJob(context, job, { ...job, flags: job.flags | flag }, nowUs + STORED_RECHECK_US);
+  if (job.phase === 'queued' || jobs.deadlineOf(job) <= nowUs) {
+    const stopped = { ...job, phase: job.phase === 'queued' ? 'suspended' : job.phase } as const;
+    const flags = flagsWithPhase(stopped);
+    storeJob(context, job, { job: { ...stopped, flags }, deadlineUs: nowUs + STORED_RECHECK_US });
+  }
   jobs.turns.pipelines.set(job, numbersKey(job.serial), nowUs + RECHECK_US);
 }
 
@@ -128,10 +127,17 @@ function reject(context: PlanContext, at: GroupAt, offset: number, storedError: 
   fileDeadLetter(context, { partition, group, offset, retryCount: 0, error: ERROR, storedError });
   if (at.group.isPopMode) {
     const exit = EXIT.DEAD_LETTERED;
-    context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count: 1, exit });
+    settleHandouts(context, {
+      kind: EFFECT.HANDOUT_SETTLE,
+      partition,
+      group,
+      offset,
+      count: 1,
+      exit,
+    });
   } else {
     const cursor = readCursor(state, state.cursors.find(at.row, group));
-    context.emit({ ...movedTo(cursor, offset + 1), ...NO_ATTEMPT });
+    putCursor(context, { ...movedTo(cursor, offset + 1), ...NO_ATTEMPT });
     passNextSkipped(context, at);
   }
   appendNotices(context);

@@ -2,8 +2,8 @@
 
 import type { Refused } from '@queen-ts/protocol';
 import { SIDE, lastNumber, sideKey } from '../../features/jobs/records/keys.ts';
+import { setSide } from '../../features/jobs/records/side-rows.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
-import { setSide } from '../../features/jobs/records/write.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Row } from '../../tables/page.ts';
 

@@ -111,7 +111,7 @@ describe.each(['ordered', 'pop'])('in %s mode, a pipeline', (mode) => {
     const { suspend, asPipeline, pass, letters, pop, ack } = start(mode);
     suspend('a');
     ack(pop('children'));
-    pass(3);
+    pass(0.5);
     asPipeline('a');
     expect(pop()).toBeUndefined();
     pass();
@@ -125,7 +125,7 @@ describe.each(['ordered', 'pop'])('in %s mode, a pipeline', (mode) => {
     const { suspend, asPipeline, pass, letters, pop, ack, find } = start(mode);
     suspend('a');
     ack(pop('children'));
-    pass(3);
+    pass(0.5);
     const message = pop();
     asPipeline('a');
     pass(10);

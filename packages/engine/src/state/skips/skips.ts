@@ -2,7 +2,7 @@
 // one not yet. Every node derives this table from the rows of jobs and of reservations, so it is never stored.
 
 import { SortedRows } from '../../tables/sorted-rows.ts';
-import type { GroupAt } from '../job-events.ts';
+import type { GroupAt } from '../job-hooks.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupState } from '../queue-state.ts';
 import { RESERVED, Runs } from './runs.ts';

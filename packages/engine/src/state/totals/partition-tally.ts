@@ -5,7 +5,7 @@ import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { BlockIndex } from '../../tables/block-index.ts';
 import type { Cursors } from '../cursors.ts';
 import type { Handouts } from '../handouts.ts';
-import type { GroupAt } from '../job-events.ts';
+import type { GroupAt } from '../job-hooks.ts';
 import type { OpenBlocks } from '../open-blocks.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupState, QueueState } from '../queue-state.ts';

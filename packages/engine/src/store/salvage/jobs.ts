@@ -21,6 +21,7 @@ import {
 import type { Job } from '../../features/jobs/records/record.ts';
 import { plainError } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
+import { flagsWithPhase } from '../../features/jobs/records/phase.ts';
 import type { Survey } from './survey.ts';
 
 /** It names no job, so reading the results of the dependencies fails. */
@@ -53,7 +54,7 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
     if (fields.includes('result') && job.state === 'completed')
       job = {
         ...job,
-        flags: job.flags | JOB_FLAG.BARE | JOB_FLAG.KV_WORKER,
+        flags: job.flags | JOB_FLAG.BARE,
         error: lossOf('result'),
       };
     if (lostHistory) job = { ...job, history: undefined };
@@ -64,13 +65,14 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
       if (hasMessageRow(old) && !lostMessage) sides.push(SIDE.MESSAGE);
       job = {
         ...job,
+        phase: 'finished',
         state: lostMessage ? 'removed' : 'cancelled',
-        flags: job.flags & ~JOB_FLAG.SUSPENDED,
         places: hasMessageRow(old) ? [] : job.places,
         error: lossOf(lostMessage ? 'message' : 'history'),
         updatedUs,
         finishedUs: updatedUs,
       };
+      job = { ...job, flags: flagsWithPhase(job) };
       for (const { queue: number, partition, offset } of isSuspended(old) ? old.places : []) {
         const key = sideKey(tenant, SIDE.RESUME, number, partition, offset);
         yield { kind: 'jobSideSet', key, value: new Uint8Array(0), dueUs: 1 };

@@ -29,8 +29,8 @@ import {
   mayRunAgain,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
+import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { setSide } from '../records/write.ts';
 import type { ArchivedJob } from './page.ts';
 import { archivedExpiryUs, writePage } from './pages.ts';
 
@@ -207,8 +207,7 @@ class Filling {
 /** Whether the leader has yet to act on a job that has ended, or looks for it in memory. */
 function mustStay(state: State, job: Job): boolean {
   if (!isFinished(job) || job.blockers > 0 || hasMessageRow(job)) return true;
-  // A record of release 0.4.0 keeps the size and the expiry of its KV row.
-  if (job.rowBytes !== undefined || hasFlag(job, JOB_FLAG.UNACKED)) return true;
+  if (hasFlag(job, JOB_FLAG.UNACKED)) return true;
   if (archivedExpiryUs(state, job) <= state.nowUs + RECHECK_US_MIN) return true;
   if (isCancelledJob(job) && isYetToBePassed(state, job)) return true;
   if (!isNamed(job)) return false;

@@ -1,59 +1,57 @@
-// The one way in which a job becomes cancelled. The other files of this folder keep its message from its groups.
+// Cancels a job. The other files of this folder keep its message from its groups.
 
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
+import { putCursor } from '../../../messaging/groups/moves.ts';
 import { settleSkipped } from '../../../messaging/groups/skipping.ts';
-import type { GroupAt } from '../../../state/job-events.ts';
+import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { raise } from '../lifecycle/raise.ts';
 import { groupsAt } from '../places.ts';
-import { asDurable, withEntry } from '../history/append.ts';
-import { JOB_FLAG, awaitsResult, isCancelling, isDurable } from '../records/record.ts';
+import { withEntry } from '../history/append.ts';
+import { isCancelling, isDurable } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
+import { descendantsCancellation, emitSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { cancelDescendantsLater, storeCancelled, updateJob } from '../records/write.ts';
+import type { CancelCause } from '../records/phase.ts';
 import { isInLease } from '../sweep.ts';
 import { unblockGroup, withholdJob } from './unblock.ts';
 
-/** Cancels an open job, together with the other changes of its record. */
-export function cancelJob(
-  context: PlanContext,
-  old: Job,
-  change?: Partial<Job>,
-  deadlineUs?: number,
-): Job {
-  const job = storeCancelled(context, old, change, deadlineUs);
-  withholdJob(context, job);
-  return job;
-}
-
 /**
  * Tells the code of an open job that it is cancelled, if it may have steps to undo. Any other job is cancelled at once.
- * @param cause `error` is for a job that ends now, and `flag` is set in both cases.
+ * @param error for a job that ends now.
  */
 export function requestCancellation(
   context: PlanContext,
   job: Job,
-  { error, flag = 0 }: { readonly error?: Uint8Array; readonly flag?: number } = {},
+  cause: CancelCause,
+  error?: Uint8Array,
 ): Job {
   const { state } = context;
   const group = job.state === 'running' ? state.groups.get(job.runner) : undefined;
   const mayHaveBegun = job.step === 0 && group?.queue.base.options.durableSteps === true;
-  const reachesCode = (isDurable(job) || mayHaveBegun) && !awaitsResult(job);
-  if (!reachesCode || flag === JOB_FLAG.FORCED)
-    return cancelJob(context, job, { error, flags: job.flags | flag });
+  const reachesCode = (isDurable(job) || mayHaveBegun) && job.phase !== 'acked';
+  if (!reachesCode || cause === 'force') {
+    const event = {
+      kind: 'cancelled',
+      cause: cause === 'request' ? undefined : cause,
+      error,
+    } as const;
+    const cancelled = raise(context, job, event);
+    withholdJob(context, cancelled);
+    return cancelled;
+  }
   if (isCancelling(job)) return job;
-  const code = flag === JOB_FLAG.OVERDUE ? 'job_deadline' : 'job_cancelled';
-  const durable = mayHaveBegun ? asDurable(job, group) : job;
-  const change = withEntry(context, durable, { kind: 'cancel', code });
+  const code = cause === 'deadline' ? 'job_deadline' : 'job_cancelled';
+  const history = withEntry(context, job, { kind: 'cancel', code });
   // The children that it calls from now on compensate.
-  if (change.history.openChildren > 0)
-    cancelDescendantsLater(context, job, state.feature(Jobs).lastSerial);
-  return updateJob(context, job, {
-    ...change,
-    group: durable.group,
-    step: durable.step,
-    flags: change.flags | JOB_FLAG.CANCELLING | flag,
+  if (history.openChildren > 0)
+    emitSide(context, descendantsCancellation(state, job, state.feature(Jobs).lastSerial));
+  return raise(context, job, {
+    kind: 'cancelRequested',
+    cause,
+    group: group?.name,
     // A worker that has not seen the cancellation must not store what it has decided before.
-    history: { ...change.history, written: change.history.length },
+    history: { ...history, written: history.length },
   });
 }
 
@@ -74,7 +72,7 @@ function endLease(context: PlanContext, job: Job, at: GroupAt, offset: number): 
     isInLease(state, cursorRow, offset) &&
     cursors.deliveries.leasedUs.get(cursorRow) <=
       (job.step > 0 ? job.finishedUs : job.startedUs) + 1;
-  if (holdsJob) context.emit(released(readCursor(state, cursorRow)));
+  if (holdsJob) putCursor(context, released(readCursor(state, cursorRow)));
   else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0)
     settleSkipped(context, at, offset);
   unblockGroup(context, at, offset);

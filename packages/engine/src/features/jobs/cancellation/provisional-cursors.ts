@@ -3,8 +3,9 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
+import { revokeCursor } from '../../../messaging/groups/moves.ts';
 import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
-import type { GroupAt } from '../../../state/job-events.ts';
+import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { firstKeys } from '../../../state/scans.ts';
@@ -13,8 +14,8 @@ import { OBJECT_BYTES } from '../../../state/tenancy/object-bytes.ts';
 import type { Row } from '../../../tables/page.ts';
 import { fitsShare } from '../../quotas/state-growth.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { setSide } from '../records/write.ts';
 import { SkippedPlaces } from './skipped-places.ts';
 
 /** How often a mark is checked for whether its partition is gone. */
@@ -53,7 +54,7 @@ export function clearProvisional(context: PlanContext, at: GroupAt): void {
   if (isProvisional(context.state, at)) setSide(context, keyOf(context.state, at));
 }
 
-/** See `JobEvents.dropProvisionalCursor`. */
+/** See `JobHooks.dropProvisionalCursor`. */
 export function dropProvisionalCursor(
   context: PlanContext,
   { queue, number }: GroupState,
@@ -63,7 +64,11 @@ export function dropProvisionalCursor(
   const key = firstKeys(side, sideKey(queue.tenant, SIDE.PROVISIONAL, queue.number, number), 1)[0]!;
   setSide(context, key);
   if (hasCursor(context.state, key))
-    context.emit({ kind: EFFECT.CURSOR_DELETE, partition: lastNumber(key), group: number });
+    revokeCursor(context, {
+      kind: EFFECT.CURSOR_DELETE,
+      partition: lastNumber(key),
+      group: number,
+    });
   return true;
 }
 

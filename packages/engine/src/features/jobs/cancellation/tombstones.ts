@@ -5,6 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import type { Row } from '../../../tables/page.ts';
+import { deleteJob } from '../lifecycle/store.ts';
 import {
   SIDE,
   decodeTombstone,
@@ -16,8 +17,8 @@ import {
 import { retainedRow } from '../places.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { isCancelledJob, isOpenState } from '../records/record.ts';
+import { keepLink, setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { keepLink, setSide, storeJob } from '../records/write.ts';
 import { hasCancelledIn } from './skipped-places.ts';
 
 /** How often a tombstone is checked for whether its messages are gone. */
@@ -77,7 +78,7 @@ export function addTombstone(
 /** Removes a record. A cancelled job stays cancelled. */
 export function removeJob(context: PlanContext, job: Job): void {
   if (isCancelledJob(job)) for (const place of job.places) addTombstone(context, job, place);
-  storeJob(context, job, undefined);
+  deleteJob(context, job);
 }
 
 /** Call it before a replay replaces the places of a job, because a seek can still reach them. */

@@ -4,20 +4,21 @@
 import { endFailurePause, isPausedFor } from '../../../messaging/flow-control/failure-pauses.ts';
 import { seedOfGroup } from '../../../messaging/groups/create.ts';
 import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
+import { putCursor } from '../../../messaging/groups/moves.ts';
 import { leasedUntilUs, passSkipped, settleSkipped } from '../../../messaging/groups/skipping.ts';
 import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
-import type { GroupAt } from '../../../state/job-events.ts';
+import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
 import { groupsAt, nextOffsetOf, placeAt, retainedRow } from '../places.ts';
+import { setSide } from '../records/side-rows.ts';
 import { admitProvisional, isProvisional, markProvisional } from './provisional-cursors.ts';
 import type { Job, JobPlace } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
 import { Jobs } from '../records/state.ts';
 import { hasCancelledIn } from './skipped-places.ts';
 import { addTombstone, cancellationOf } from './tombstones.ts';
-import { setSide } from '../records/write.ts';
 
 /** How often a job is checked that a late ack may still settle. */
 const RECHECK_US = 60_000_000;
@@ -43,7 +44,7 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
   if (isNext || (isHandedOut && group.isPopMode)) passSkipped(context, at, offset);
   else {
     if (isInBackoffFor(state, at, cursorRow, offset))
-      context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
+      putCursor(context, withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     if (isHandedOut) settleInherited(context, at, cursorRow, offset);
   }
   if (isPausedFor(state, at, offset)) endFailurePause(context, group, row);
@@ -66,7 +67,7 @@ function settleInherited(
 function isInBackoffFor(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {
   const retries = state.cursors.retries.get(cursorRow);
   if (retries === undefined || retries.backoffUntilUs <= state.nowUs) return false;
-  const delayed = delayedOffsetOf(state, at, cursorRow);
+  const delayed = delayedOffsetOf(state, at);
   if (delayed !== undefined) return delayed === offset;
   const hasFailed = retries.failedToExclusive > 0 && retries.failedFrom === offset;
   return hasFailed || (retries.soloExpiries > 0 && retries.soloOffset === offset);

@@ -12,15 +12,16 @@ import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
+import { descendantsCancellation, emitSide, setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { cancelDescendantsLater, setSide } from '../records/write.ts';
+import { cancelCauseOf } from '../records/phase.ts';
 
 /** A child with more links than this counts as needed. */
 const LINKS_SEARCHED_MAX = 10_000;
 
 /** Cancels the open descendants of a job that has ended. */
 export function giveUp(context: PlanContext, job: Job): void {
-  if (job.step > 0) cancelDescendantsLater(context, job);
+  if (job.step > 0) emitSide(context, descendantsCancellation(context.state, job));
 }
 
 /** Handles an `ABORT` row: cancels one child, and so its descendants. The newest goes first, or it would fail with a sibling. */
@@ -32,9 +33,10 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   setSide(context, key, numbersKey(serial - 1), deadlineUs);
   const child = new CatchUp(context).of(jobs.get(serial)!);
   if (isNeeded(state, child) || isSpared(jobs, child)) return;
-  const flag = (jobs.get(child.parent)?.flags ?? 0) & JOB_FLAG.FORCED;
+  const parent = jobs.get(child.parent);
+  const cause = parent && cancelCauseOf(parent) === 'force' ? 'force' : 'request';
   if (isOpenState(child.state))
-    requestCancellation(context, child, { error: plainError('its parent has ended'), flag });
+    requestCancellation(context, child, cause, plainError('its parent has ended'));
   else giveUp(context, child);
 }
 

@@ -9,6 +9,7 @@ import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
 import { tellCaller } from '../history/child-ends.ts';
+import { amend, nameJob, raise } from '../lifecycle/raise.ts';
 import { loadData, storeData } from '../records/data.ts';
 import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
 import {
@@ -23,8 +24,8 @@ import {
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
+import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { nameJob, setSide, storeJob, updateJob } from '../records/write.ts';
 import { isKeptForParent, mayGoOn } from './kept-children.ts';
 
 const NO_VALUE = new Uint8Array(0);
@@ -53,18 +54,23 @@ class KnownFailures {
 /** A dependency. Its serial tells it from a later job with the same id. */
 export type Dependency = readonly [id: string, serial: number];
 
+/** How many dependencies a new job waits for, and the error if one has failed already. */
+export interface Linked {
+  readonly blockers: number;
+  readonly error: Uint8Array | undefined;
+}
+
 /**
- * Links a new job to its dependencies. Returns it with its blockers, or failed.
+ * Links a new job to its dependencies.
  * @param missing the ids that its submitter may not see. They count as gone.
  */
-export function withDependencies(
+export function linkDependencies(
   context: PlanContext,
   job: Job,
   ids: readonly string[],
   missing?: ReadonlySet<string>,
-): Job {
+): Linked {
   const jobs = context.state.feature(Jobs);
-  const flags = job.flags | JOB_FLAG.DEPENDENT;
   const list = ids.map((id): Dependency => [
     id,
     missing?.has(id) ? 0 : nameJob(context, job.tenant, id),
@@ -72,10 +78,8 @@ export function withDependencies(
   const stored = storeData(context, job.serial, encodeUtf8(JSON.stringify(list)));
   setSide(context, sideKey(job.tenant, SIDE.DEPENDENCIES, job.serial), stored);
   const failed = list.find(([, other]) => hasFailed(jobs, other));
-  if (failed === undefined) return { ...job, flags, blockers: link(context, job, list) };
-  const error = plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
-  const blockers = link(context, job, list);
-  return { ...job, flags, blockers, state: 'failed', error };
+  const error = failed && plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
+  return { blockers: link(context, job, list), error };
 }
 
 /** Writes the links of a job that has none, and returns the number of its blockers. */
@@ -120,7 +124,7 @@ export function hasFailed(jobs: Jobs, serial: number): boolean {
 /** Removes the links of a job that has ended while it was waiting, because its dependencies may stay open for long. */
 export function unlinkDependencies(context: PlanContext, job: Job): Job {
   unlink(context, job);
-  return storeJob(context, job, { ...job, blockers: 0 });
+  return amend(context, job, { kind: 'relinked', blockers: 0 });
 }
 
 /** The first link by which a dependent may need the record of a job. That to its own parent may have no row. */
@@ -229,13 +233,13 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
     return;
   if (ended !== undefined)
     setSide(context, sideKey(tenant, SIDE.READER, serial, waiter.serial), NO_VALUE);
-  const blockers = waiter.blockers - 1;
-  if (!isOpenState(waiter.state)) storeJob(context, waiter, { ...waiter, blockers });
+  if (!isOpenState(waiter.state))
+    amend(context, waiter, { kind: 'relinked', blockers: waiter.blockers - 1 });
   else if (ended === 'completed' || hasFlag(waiter, JOB_FLAG.FOLLOW_UP) || !isHeldJob(waiter))
-    updateJob(context, waiter, { blockers });
+    raise(context, waiter, { kind: 'dependencyEnded' });
   else {
     const error = plainError(failureOf(decodeUtf8(note.value, 0, note.value.length)!, ended));
-    updateJob(context, waiter, { blockers, state: 'failed', error });
+    raise(context, waiter, { kind: 'dependencyEnded' }, { kind: 'failed', error, letter: 0 });
   }
 }
 

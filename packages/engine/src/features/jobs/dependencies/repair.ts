@@ -13,15 +13,16 @@ import type { Row } from '../../../tables/page.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { isKeyTaken } from '../catch-up.ts';
 import { jobToChange } from '../change.ts';
-import { retried } from '../history/append.ts';
+import { reopening } from '../history/append.ts';
+import { raise } from '../lifecycle/raise.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, keepsMessage } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { sealAgain } from '../records/secrets.ts';
+import { setSide } from '../records/side-rows.ts';
 import { indexBytes } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
-import { setSide, updateJob } from '../records/write.ts';
 import { LINK_KINDS, awaitedBy, hasFailed, lastFailed, link, unlink } from './links.ts';
 
 /** How long a replay waits that a quota, maintenance or a missing key has refused. */
@@ -65,12 +66,7 @@ function reopen(context: PlanContext, job: Job): boolean | Refused {
   if (refusal !== undefined) return refusal;
   unlink(context, job);
   const blockers = link(context, job, awaitedBy(state, job));
-  updateJob(context, job, {
-    ...retried(context, job),
-    state: 'waiting',
-    blockers,
-    error: undefined,
-  });
+  raise(context, job, { kind: 'retried', ...reopening(context, job), blockers });
   return true;
 }
 

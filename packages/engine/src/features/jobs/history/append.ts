@@ -1,17 +1,17 @@
-// Appends entries to the history of a job (ADR 0113). Each function returns a change, which the caller must store at once.
+// Appends entries to the history of a job (ADR 0113). The caller must store the returned history at once.
 
 import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
 import { JOB_LIMITS } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import type { GroupState } from '../../../state/queue-state.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import type { State } from '../../../state/state.ts';
-import { JOB_FLAG, isDurable, isSuspended } from '../records/record.ts';
+import type { Reopening } from '../lifecycle/events.ts';
+import { amend, raise } from '../lifecycle/raise.ts';
+import { isDurable, isSuspended } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { refuseMore } from '../records/room.ts';
 import { lacksKeyFor, sealEntry } from '../records/secrets.ts';
-import { storeJob, updateJob } from '../records/write.ts';
 import { endByUsOf } from '../submit/deadline.ts';
 import { withoutTail } from './chunks.ts';
 import { NO_HISTORY, copyOf, writeEntry } from './history.ts';
@@ -80,39 +80,31 @@ export function appended(
   return isKept ? history : withoutTail(context, history, job.serial, context.roomBytes - bytes);
 }
 
-/** The change that appends an entry of the broker, which wakes a suspended job. */
+/** The history with an entry of the broker. */
 export function withEntry(
   context: PlanContext,
   job: Job,
   entry: Uint8Array | object,
   options?: Appending,
-): { readonly flags: number; readonly history: History } {
+): History {
   const json = entry instanceof Uint8Array ? entry : encodeUtf8(JSON.stringify(entry));
-  const history = appended(context, job, [{ json }], options);
-  return { flags: job.flags & ~JOB_FLAG.SUSPENDED, history };
-}
-
-/** A job from its first stored step on. It belongs to the group that runs it, because no other could go on with it. */
-export function asDurable(job: Job, group: GroupState): Job {
-  if (isDurable(job)) return job;
-  const flags = (job.flags & ~JOB_FLAG.KV_WORKER) | JOB_FLAG.DURABLE;
-  return { ...job, flags, step: 1, group: group.name };
+  return appended(context, job, [{ json }], options);
 }
 
 /** Handles a suspended job that is due. */
 export function wakeJob(context: PlanContext, job: Job): void {
   const { wakeMs } = job.history!;
-  if (wakeMs === 0 || wakeMs > clockMsOf(context.state)) storeJob(context, job, job);
-  else updateJob(context, job, withEntry(context, job, { kind: 'timer' }));
+  if (wakeMs === 0 || wakeMs > clockMsOf(context.state)) amend(context, job, { kind: 'postponed' });
+  else
+    raise(context, job, { kind: 'notified', history: withEntry(context, job, { kind: 'timer' }) });
 }
 
-/** What changes when a failed job opens again. */
-export function retried(context: PlanContext, job: Job): Partial<Job> {
+/** What a failed job needs to open again. */
+export function reopening(context: PlanContext, job: Job): Reopening {
   const { state } = context;
   const queue = state.tenants.queuesOf(job.tenant).get(job.queue);
-  const endByUs = endByUsOf(queue, Math.max(state.nowUs, job.dueUs));
-  if (!isDurable(job)) return { endByUs };
-  return { endByUs, history: withEntry(context, job, { kind: 'retry' }).history };
+  const history = isDurable(job) ? withEntry(context, job, { kind: 'retry' }) : job.history;
+  return { endByUs: endByUsOf(queue, Math.max(state.nowUs, job.dueUs)), history };
 }
 
 /** Refuses entries of a caller that a history has no room for. A full memory budget refuses none: their work is done. */

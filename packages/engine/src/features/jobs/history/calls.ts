@@ -8,15 +8,16 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import { leavePlaces } from '../cancellation/tombstones.ts';
 import { NEVER_FITS } from '../children/stalls.ts';
 import { prepareChildren } from '../children/prepare.ts';
+import { nameJob, raise } from '../lifecycle/raise.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, hasMessageRow } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
+import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { nameJob, setSide, updateJob } from '../records/write.ts';
-import { envelopeOfJob, holdMessage, transactionIdOf } from '../submit/message.ts';
+import { envelopeOfJob, holdMessage, recalledTransactionId } from '../submit/message.ts';
 import { withStableKey } from '../submit/stable-key.ts';
-import { retried } from './append.ts';
+import { reopening } from './append.ts';
 import { failure } from './child-ends.ts';
 import { admitWrite, storeWrite } from './write.ts';
 import type { Admitted } from './write.ts';
@@ -134,13 +135,11 @@ function reopen(context: PlanContext, child: Job, item: JobItem): void {
   const { state, scope } = context;
   const queue = scope.queueNamed(child.queue);
   const isSealed = item.sealing === SEALING.SEALED;
-  const flags =
-    (child.flags & ~JOB_FLAG.SEALED) | JOB_FLAG.REPLAYED | (isSealed ? JOB_FLAG.SEALED : 0);
   const dueUs = Math.max(state.nowUs, child.dueUs + 1);
   const transactionId = jobTransactionId(child.id, item.group);
   const sent = { ...item, id: child.id, transactionId, isEncrypted: true, isMinted: false };
   const payload = isSealed
-    ? sealAgain(state, child, sent, transactionIdOf({ ...child, flags, dueUs }))
+    ? sealAgain(state, child, sent, recalledTransactionId(child.id, dueUs))
     : item.payload;
   if (queue === undefined || payload === undefined) return;
   leavePlaces(context, child);
@@ -149,13 +148,11 @@ function reopen(context: PlanContext, child: Job, item: JobItem): void {
     child,
     envelopeOfJob({ ...item, partition: child.partition, payload }, null),
   );
-  updateJob(context, child, {
-    ...retried(context, child),
-    state: 'waiting',
-    flags,
+  raise(context, child, {
+    kind: 'recalled',
+    ...reopening(context, child),
+    queue: queue.number,
     dueUs,
-    places: [{ queue: queue.number, partition: 0, offset: child.serial }],
-    error: undefined,
-    progress: undefined,
+    isSealed,
   });
 }

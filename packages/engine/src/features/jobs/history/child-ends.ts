@@ -4,12 +4,14 @@ import { concatBytes, encodeUtf8 } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { Routes } from '../../../state/routing/routes.ts';
+import { amend, raise } from '../lifecycle/raise.ts';
 import { withLoadedData } from '../records/data.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
 import {
   JOB_FLAG,
   hasFlag,
   hasSealedData,
+  isCancelling,
   isOpenState,
   isResultLost,
   mayRunAgain,
@@ -17,12 +19,11 @@ import {
 import type { Job } from '../records/record.ts';
 import { openSecretBytes } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { storeJob, updateJob } from '../records/write.ts';
 import { refuseEntries, withEntry } from './append.ts';
 
 /** Whether the failure of an open job would reach the code of its parent. That of a compensation does not. */
 export function isAwaitedByCaller(jobs: Jobs, job: Job): boolean {
-  if (!hasFlag(job, JOB_FLAG.CALLED) || hasFlag(job, JOB_FLAG.CANCELLING)) return false;
+  if (!hasFlag(job, JOB_FLAG.CALLED) || isCancelling(job)) return false;
   const parent = jobs.stateOf(job.parent);
   const link = jobs.side.get(sideKey(job.tenant, SIDE.WAITER, job.serial, job.parent));
   return (
@@ -41,10 +42,10 @@ export function tellCaller(context: PlanContext, caller: Job, id: string, serial
     json = failure(id, 'failed', `its result was not passed on: ${refusal.message}`);
   else if (refusal !== undefined) return false;
   const isSecret = child !== undefined && hasSealedData(child);
-  const { flags, history } = withEntry(context, caller, json, { isSecret });
-  const change = { flags, history: { ...history, openChildren: history.openChildren - 1 } };
-  if (isOpenState(caller.state)) updateJob(context, caller, change);
-  else storeJob(context, caller, { ...caller, ...change });
+  const told = withEntry(context, caller, json, { isSecret });
+  const history = { ...told, openChildren: told.openChildren - 1 };
+  if (isOpenState(caller.state)) raise(context, caller, { kind: 'notified', history });
+  else amend(context, caller, { kind: 'recorded', history });
   return true;
 }
 

@@ -8,11 +8,12 @@ import type { GrowthPart } from '../../../state/state-budget.ts';
 import type { Row } from '../../../tables/page.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { jobToChange } from '../change.ts';
+import { nameJob, raise } from '../lifecycle/raise.ts';
 import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { isOpenState, isPipeline, mayRunAgain } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
+import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { nameJob, setSide, updateJob } from '../records/write.ts';
 import { refuseEntries, withEntry } from './append.ts';
 
 /** What the row of an id takes beside its tenant. */
@@ -47,7 +48,7 @@ export function planEvent(
   if (key)
     setSide(context, key, numbersKey(nameJob(context, tenant, id)), recheckUs(context, found));
   const job = jobs.inMemory(serial)!;
-  updateJob(context, job, withEntry(context, job, json, { steps: 1 }));
+  raise(context, job, { kind: 'notified', history: withEntry(context, job, json, { steps: 1 }) });
   return { kind: 'jobEvent', state: job.state };
 }
 

@@ -16,14 +16,14 @@ import type { PlanContext } from '../../../state/plan-context.ts';
 import { WORK } from '../../../state/work.ts';
 import { cutEpochOf } from '../../site/generations.ts';
 import { NOT_HELD, jobToChange, markOf } from '../change.ts';
+import { raise } from '../lifecycle/raise.ts';
 import { deliveryOf, giveBack } from '../suspension/delivery.ts';
 import type { Delivery } from '../suspension/delivery.ts';
 import { retainedRow } from '../places.ts';
-import { JOB_FLAG, isDurable } from '../records/record.ts';
+import { isDurable } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { updateJob } from '../records/write.ts';
-import { ENTRY_BYTES, appended, asDurable, clockMsOf, refuseEntries } from './append.ts';
+import { ENTRY_BYTES, appended, clockMsOf, refuseEntries } from './append.ts';
 import type { NewEntry } from './append.ts';
 import { NO_HISTORY } from './history.ts';
 
@@ -117,7 +117,7 @@ export function storeWrite(
   { openChildren = 0, ends = [] }: { openChildren?: number; ends?: readonly NewEntry[] } = {},
 ): HistoryWritten {
   const { from, entries } = write;
-  const job = asDurable(admitted.job, admitted.group);
+  const { job, group, place } = admitted;
   const old = job.history ?? NO_HISTORY;
   const clockMs = clockMsOf(context.state);
   const wakeMs = entries.reduce(
@@ -133,21 +133,23 @@ export function storeWrite(
   const added = isTimerDue ? [...entries, ...ends, TIMER] : [...entries, ...ends];
   if (added.length === 0 && !suspends) return { status: 'stored', length: old.length, clockMs };
   const history = appended(context, job, added, { steps: stepsIn(entries), isRunning: !suspends });
-  const isFinal = entries.at(-1)?.kind === 'final';
-  const flags = (job.flags & ~JOB_FLAG.COMPENSATED) | (isFinal ? JOB_FLAG.COMPENSATED : 0);
-  updateJob(context, admitted.job, {
-    flags: flags | (suspends ? JOB_FLAG.SUSPENDED : 0),
-    group: job.group,
-    step: job.step + Number(suspends),
+  const written = {
+    group: group.name,
+    isCompensated: entries.at(-1)?.kind === 'final',
     history: {
       ...history,
       written: entries.length > 0 ? old.length + entries.length : old.written,
       openChildren: old.openChildren + openChildren,
       wakeMs: suspends ? (wakeMs < Infinity ? wakeMs : 0) : old.wakeMs,
     },
-    ...(suspends && { state: 'waiting', acker: markOf(write), error: undefined }),
-  });
-  const { group, place } = admitted;
+  };
+  raise(
+    context,
+    job,
+    suspends
+      ? { kind: 'suspended', ...written, acker: markOf(write) }
+      : { kind: 'stepped', ...written },
+  );
   if (suspends) giveBack(context, admitted);
   else if (job.attempts > 1 && stepsIn(entries) > 0)
     forgetExpiries(context, { group, row: retainedRow(context.state, place) }, place.offset);

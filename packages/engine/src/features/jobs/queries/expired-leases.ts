@@ -4,7 +4,6 @@
 import { JOB_STATES } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../../state/view.ts';
 import { retainedRow } from '../places.ts';
-import { JOB_FLAG, hasFlag } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { isInLease } from '../sweep.ts';
@@ -16,7 +15,7 @@ const JOB_UNITS = 64;
 
 /** Whether a job is `running` and not acked, and its group has no live lease or receipt for it. */
 export function hasExpiredLease({ state, nowUs }: EngineView, job: Job | undefined): boolean {
-  if (job?.state !== 'running' || job.runner === 0 || hasFlag(job, JOB_FLAG.ACKED)) return false;
+  if (job?.phase !== 'running' || job.runner === 0) return false;
   const { cursors, handouts } = state;
   return !job.places.some((place) => {
     const row = retainedRow(state, place);

@@ -15,6 +15,7 @@ import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
 import { dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
 import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
+import { cancelCauseOf } from '../records/phase.ts';
 import { heldMessage, transactionIdOf } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
@@ -99,7 +100,7 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     failedWith: keepsMessage(job) ? 'dependency' : undefined,
     hasDependents: hasDependents || undefined,
     cancelRequested: isCancelling(job) || undefined,
-    deadlinePassed: hasFlag(job, JOB_FLAG.OVERDUE) || undefined,
+    deadlinePassed: cancelCauseOf(job) === 'deadline' || undefined,
     compensated: (job.state === 'failed' && hasFlag(job, JOB_FLAG.COMPENSATED)) || undefined,
     attempts: Math.max(job.attempts - job.step + Number(isDurable(job)), Math.min(job.step, 1)),
     sizeBytes,

@@ -5,17 +5,22 @@ import { JOB } from '../../testing/rows.ts';
 import { NO_HISTORY } from '../history/history.ts';
 import { decodeChange, encodeChange } from './delta.ts';
 import { encodeJob, newJob } from './record.ts';
+import { readPhase } from './phase.ts';
 
 const submittedUs = 1_800_000_000_000_000;
 const names = { queue: 'q', partition: 'p', group: 'g', key: 'k', ttlSeconds: 1, keepSeconds: 2 };
 const place = (offset: number) => ({ queue: 1, partition: 2, offset });
 const OLD = {
   ...newJob({ serial: submittedUs + 3, tenant: 't', id: 'a', submittedUs }, names),
+  phase: 'queued',
   places: [place(1), place(2)],
 };
 
-/** No change of a job touches these. */
+const withPhase = (job) => ({ ...job, phase: readPhase(job.state, job.flags, job.places) });
+
+/** No change of a job touches these, and the phase has no field of its own. */
 const FIXED = new Set([
+  'phase',
   'serial',
   'tenant',
   'id',
@@ -38,7 +43,7 @@ function otherValue(name: string) {
 it.each(Object.keys(OLD).filter((it) => !FIXED.has(it)))(
   'carries a change of %s alone, and back',
   (name) => {
-    const changed = { ...OLD, [name]: otherValue(name) };
+    const changed = withPhase({ ...OLD, [name]: otherValue(name) });
     for (const [old, job] of [
       [OLD, changed],
       [changed, OLD],
@@ -53,7 +58,10 @@ it.each(Object.keys(OLD).filter((it) => !FIXED.has(it)))(
 it('carries a change of any fields together', async () => {
   const names = fc.subarray(Object.keys(OLD).filter((name) => !FIXED.has(name)));
   await forAll(fc.tuple(JOB, JOB, names), ([old, other, changed]) => {
-    const job = { ...old, ...Object.fromEntries(changed.map((name) => [name, other[name]])) };
+    const job = withPhase({
+      ...old,
+      ...Object.fromEntries(changed.map((name) => [name, other[name]])),
+    });
     const change = { old, job, dueUs: 5 };
     expect(decodeChange(encodeChange(change), () => old)).toEqual(change);
   });

@@ -5,7 +5,8 @@ import { ByteReader, ByteWriter, assert } from '@queen-ts/base';
 import { JOB_STATES } from '@queen-ts/protocol';
 import { readHistory, writeHistory } from '../history/history.ts';
 import { decodeJob, readData, readPlaces, sharedPlaces, writeData, writePlaces } from './record.ts';
-import type { Job, JobPlace } from './record.ts';
+import type { Job, JobDraft, JobPlace } from './record.ts';
+import { readPhase } from './phase.ts';
 
 /** In place of a state, it says that a whole record follows. */
 const NEW = 0xff;
@@ -146,8 +147,9 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
     const stored = reader.varint();
     return stored && old.submittedUs - 1 + stored;
   };
-  const job = {
+  const job: JobDraft = {
     serial: old.serial,
+    phase: old.phase,
     state,
     flags: number(old.flags),
     tenant: old.tenant,
@@ -189,5 +191,6 @@ function withFields(old: Job, state: Job['state'], reader: ByteReader): Job {
   if (isChanged()) job.group = reader.string() || undefined;
   job.endByUs = time(old.endByUs);
   if (isChanged()) job.history = reader.remaining > 0 ? readHistory(reader) : undefined;
+  job.phase = readPhase(state, job.flags, job.places);
   return job;
 }

@@ -8,7 +8,6 @@ import { addTo } from '../../../tables/sums.ts';
 import {
   JOB_FLAG,
   hasFlag,
-  isCancelledJob,
   isOpenState,
   isPending,
   isSuspended,
@@ -130,7 +129,7 @@ export class PlaceIndex {
     this.count(place.queue, change);
   }
 
-  /** While a queue's count is 0, messaging does not call `JobEvents`. */
+  /** While a queue's count is 0, messaging does not call `JobHooks`. */
   count(number: number, change: number): void {
     const queue = this.#state.queues.get(number);
     if (queue !== undefined) queue.jobCount += change;
@@ -161,12 +160,12 @@ function isStepped(job: Job | undefined): boolean {
 
 /** A cancelled job must not be delivered, and a skipped one runs again if a seek brings it back. */
 function activePlaces(job: Job | undefined): readonly JobPlace[] {
-  if (job === undefined || (hasFlag(job, JOB_FLAG.ACKED) && !isCancelledJob(job))) return NO_PLACES;
+  if (job === undefined || job.phase === 'acked') return NO_PLACES;
   return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
 }
 
 /** A failed job can run again and then be cancelled, and so can one that awaits its result. */
 function dormantPlaces(job: Job | undefined): readonly JobPlace[] {
   if (job?.state === 'failed') return keepsMessage(job) ? NO_PLACES : job.places;
-  return job?.state === 'running' && hasFlag(job, JOB_FLAG.ACKED) ? job.places : NO_PLACES;
+  return job?.phase === 'acked' && job.state === 'running' ? job.places : NO_PLACES;
 }

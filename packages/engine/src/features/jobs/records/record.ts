@@ -5,6 +5,8 @@ import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import type { Id128, CommandOf, JobState } from '@queen-ts/protocol';
 import { readHistory, writeHistory } from '../history/history.ts';
 import type { History } from '../history/history.ts';
+import { cancelCauseOf, readPhase } from './phase.ts';
+import type { Phase } from './phase.ts';
 
 /** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
 export interface JobPlace {
@@ -13,29 +15,27 @@ export interface JobPlace {
   readonly offset: number;
 }
 
+/** The place of a message that its job keeps in a `MESSAGE` row, for the queue of this number. */
+export function heldPlace(queue: number, serial: number): JobPlace {
+  return { queue, partition: 0, offset: serial };
+}
+
+/** The bits that are missing here belong to `phase.ts`, or are no longer used. */
 export const JOB_FLAG = {
   /** Its progress, result and error must be sealed. */
   SEALED: 1,
   /** It was completed without a result, which its worker may still add. */
   BARE: 2,
-  /** Its worker writes the record through KV. */
-  KV_WORKER: 4,
-  /** Its message is acked, and the result follows. */
-  ACKED: 8,
   DEPENDENT: 16,
   REPLAYED: 32,
   /** It is in its tenant's lists too, because the tenant has too many queues to merge theirs. */
   TENANT_LISTED: 64,
-  /** It is `BARE`, and waits and dependents are held until its result comes or its deadline passes. */
-  RESULT_DUE: 128,
   /** It was completed before its ack, and its `runner` has yet to pass its message. */
   UNACKED: 256,
   /** It is held and became due while its message could not be stored. */
   PARKED: 512,
   /** Its submitter may use only some partitions of its queue. */
   CONFINED: 1024,
-  /** Its group does not get it until its history grows. */
-  SUSPENDED: 2048,
   /** It is the follow-up of a job with its key, and runs however that job ends. */
   FOLLOW_UP: 4096,
   /** It is a child that a submit outside any step has found, so it outlasts its parents. From cluster version 8. */
@@ -46,14 +46,8 @@ export const JOB_FLAG = {
   DURABLE: 2 ** 25,
   /** A durable job has called it, and gets its failure in place of a dead letter. */
   CALLED: 2 ** 26,
-  /** Its history has a cancellation, so its next completion cancels it. */
-  CANCELLING: 2 ** 27,
-  /** Its deadline has caused that cancellation, or the job's end. */
-  OVERDUE: 2 ** 28,
   /** It has run steps after the one that it has failed with, so it must not be retried. */
   COMPENSATED: 2 ** 29,
-  /** It was cancelled by force, and so are its descendants. */
-  FORCED: 2 ** 30,
 } as const;
 
 /** Four bits of the flags are the job's priority. */
@@ -78,6 +72,8 @@ export const DATA_FIELDS = ['progress', 'result', 'error', 'extra'] as const;
 export interface Job {
   /** Unique in the cluster, and ascending in the order of submission. */
   readonly serial: number;
+  /** Only `transition()` changes these two. */
+  readonly phase: Phase;
   readonly state: JobState;
   readonly flags: number;
   readonly tenant: string;
@@ -110,7 +106,7 @@ export interface Job {
   readonly result: Uint8Array | undefined;
   readonly error: Uint8Array | undefined;
   readonly extra: Uint8Array | undefined;
-  /** If it began as a KV row, the size of that row, which its tenant is charged in place of the record's. */
+  /** Unused. Releases before 0.8.0 have stored it, and members compare the sizes of those records. */
   readonly rowBytes: number | undefined;
   /** The {@link leaseMark} or the receipt's attempt of an ack without a result. Only that worker may add one. */
   readonly acker: number | undefined;
@@ -138,13 +134,14 @@ const NO_ALIAS = [0, 0] as const;
 /** Planning is synchronous, so all engines of a thread can share this. */
 const WRITER = new ByteWriter({ capacity: 1024 });
 
-/** A waiting job without a message. Its fields are in the order of {@link decodeJob}, so all jobs have one shape. */
+/** A job that has yet to get its message. Its fields are in the order of {@link decodeJob}, so all jobs have one shape. */
 export function newJob(
   { serial, tenant, id, submittedUs }: Pick<Job, 'serial' | 'tenant' | 'id' | 'submittedUs'>,
   { queue, partition, group, key, ttlSeconds, keepSeconds }: NewJob,
 ): JobDraft {
   return {
     serial,
+    phase: 'held',
     state: 'waiting',
     flags: 0,
     tenant,
@@ -234,7 +231,7 @@ export function mayRunAgain({ state }: Pick<Job, 'state'>): boolean {
 
 /** Whether it waits for its delay or its dependencies, outside its partition. */
 export function isHeldJob(job: Job): boolean {
-  return job.state === 'waiting' && job.places[0]?.partition === 0;
+  return job.phase === 'held';
 }
 
 /** Whether it has failed with a dependency, and keeps its message outside its partition for a retry. */
@@ -259,25 +256,23 @@ export function isPipeline(job: Job): boolean {
 
 /** Whether a pipeline's message is in its partition, and unsettled. No worker may get that message. */
 export function isOpenPipeline(job: Job): boolean {
-  return (
-    isPipeline(job) && isOpenState(job.state) && !isHeldJob(job) && !hasFlag(job, JOB_FLAG.ACKED)
-  );
+  return isPipeline(job) && ['queued', 'running', 'suspended'].includes(job.phase);
 }
 
 /** Whether it is open, and its code has been told of a cancellation. */
 export function isCancelling(job: Job | undefined): boolean {
-  return isOpenState(job?.state) && hasFlag(job!, JOB_FLAG.CANCELLING);
+  return isOpenState(job?.state) && cancelCauseOf(job!) !== undefined;
 }
 
 /** When its deadline cancels it, or Infinity. */
 export function overdueUs(job: Job): number {
   const isLimited = job.endByUs > 0 && isOpenState(job.state);
-  return isLimited && !hasFlag(job, JOB_FLAG.CANCELLING) ? job.endByUs : Infinity;
+  return isLimited && !isCancelling(job) ? job.endByUs : Infinity;
 }
 
 /** Whether its group must stop at its message. */
 export function isSuspended(job: Job | undefined): boolean {
-  return job !== undefined && (hasFlag(job, JOB_FLAG.SUSPENDED) || isOpenPipeline(job));
+  return job !== undefined && (job.phase === 'suspended' || isOpenPipeline(job));
 }
 
 /** Whether its message must not be delivered. An erased job keeps its places only if it was withheld before. */
@@ -328,20 +323,17 @@ export function concernsGroup(
 }
 
 /** Whether its waits and dependents go on. */
-export function isPending(job: Pick<Job, 'state' | 'flags'> | undefined): boolean {
-  return job?.state === 'completed'
-    ? (job.flags & JOB_FLAG.RESULT_DUE) !== 0
-    : isOpenState(job?.state);
+export function isPending(job: Job | undefined): boolean {
+  return job !== undefined && job.phase !== 'finished';
 }
 
-/** Whether it has ended, and no result is due. */
 export function isFinished(job: Job | undefined): boolean {
-  return job !== undefined && !isPending(job);
+  return job?.phase === 'finished';
 }
 
-/** Whether its message is acked, and its waits go on for its result. */
-export function awaitsResult(job: Job): boolean {
-  return hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.RESULT_DUE) && isPending(job);
+/** Whether its message is settled, and its waits go on for its result. */
+export function awaitsResult({ phase }: Job): boolean {
+  return phase === 'acked' || phase === 'overtaken';
 }
 
 /** Whether its worker has acked it, and has then not sent its result in time. */
@@ -430,8 +422,9 @@ export function decodeJob(serial: number, value: Uint8Array): Job {
 export function readJob(serial: number, reader: ByteReader): Job {
   const state = JOB_STATES[reader.u8()]!;
   const submittedUs = serial - reader.varint();
-  return {
+  const job: JobDraft = {
     serial,
+    phase: 'held',
     state,
     flags: reader.varint(),
     tenant: reader.string() || DEFAULT_TENANT,
@@ -468,6 +461,8 @@ export function readJob(serial: number, reader: ByteReader): Job {
     endByUs: reader.remaining > 0 ? readTime(reader, submittedUs) : 0,
     history: reader.remaining > 0 ? readHistory(reader) : undefined,
   };
+  job.phase = readPhase(state, job.flags, job.places);
+  return job;
 }
 
 function readAlias(reader: ByteReader): Job['alias'] {

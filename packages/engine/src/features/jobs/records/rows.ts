@@ -10,17 +10,21 @@ import { PackedRows } from '../../../tables/packed-rows.ts';
 import { RowAllocator } from '../../../tables/row-allocator.ts';
 import { RowDeadlines } from '../../../tables/row-deadlines.ts';
 import { RowTable, homeOf } from '../../../tables/row-table.ts';
-import { TEXT, encodeJob, hasText, isPlain, readJob, tenantText } from './record.ts';
+import { JOB_FLAG, TEXT, encodeJob, hasText, isPlain, readJob, tenantText } from './record.ts';
 import type { Job, JobDraft } from './record.ts';
+import { PHASES } from './phase.ts';
+import type { Phase } from './phase.ts';
 
 /** The arena reuses no larger record. Such a record has a buffer of its own. */
 const ARENA_BYTES_MAX = 1000;
 const OUTSIDE_ARENA = 0xffff_ffff;
 
-/** The bits of the column `head` above the position of the state. */
+/** The column `head` has the position of the state, these bits, and above them the position of the phase. */
 const HEAD = { STATE: 0xf, PLAIN: 16, HAS_GROUP: 32, CHANGED: 64 } as const;
 
-const [RUNNING, COMPLETED] = [JOB_STATES.indexOf('running'), JOB_STATES.indexOf('completed')];
+const PHASE_SHIFT = 8;
+
+const [RUNNING, COMPLETED] = [headOf('running', 'running'), headOf('finished', 'completed')];
 
 /** How many decoded records are kept. A power of two. */
 const DECODED_MAX = 1024;
@@ -34,7 +38,7 @@ export interface StoredJob {
 
 /** What the completion of a plain job changes. */
 export interface Completion {
-  readonly flags: number;
+  readonly isBare: boolean;
   readonly acker: number;
   readonly result: Uint8Array | undefined;
 }
@@ -80,6 +84,7 @@ class Columns {
     const head = this.head.get(row);
     if ((head & HEAD.CHANGED) === 0) return job;
     const result = this.result.get(row);
+    job.phase = PHASES[head >>> PHASE_SHIFT]!;
     job.state = JOB_STATES[head & HEAD.STATE]!;
     job.flags = this.flags.get(row);
     job.attempts = this.attempts.get(row);
@@ -187,6 +192,10 @@ export class JobRows {
     return JOB_STATES[this.#columns.head.get(row) & HEAD.STATE]!;
   }
 
+  phaseOf(row: number): Phase {
+    return PHASES[this.#columns.head.get(row) >>> PHASE_SHIFT]!;
+  }
+
   flagsOf(row: number): number {
     return this.#columns.flags.get(row);
   }
@@ -242,7 +251,7 @@ export class JobRows {
     const chunk = rows.chunkToWrite(row);
     const start = rows.startOf(row);
     const head =
-      JOB_STATES.indexOf(job.state) |
+      headOf(job.phase, job.state) |
       (isPlain(job) ? HEAD.PLAIN : 0) |
       (job.group === undefined ? 0 : HEAD.HAS_GROUP);
     columns.head.put(chunk, start, head);
@@ -277,10 +286,10 @@ export class JobRows {
   }
 
   /** Completes a plain job. */
-  complete(row: number, { flags, acker, result }: Completion, nowUs: number): void {
+  complete(row: number, { isBare, acker, result }: Completion, nowUs: number): void {
     const columns = this.#columns;
     this.#change(row, COMPLETED, nowUs);
-    columns.flags.set(row, columns.flags.get(row) | flags);
+    if (isBare) columns.flags.set(row, columns.flags.get(row) | JOB_FLAG.BARE);
     columns.acker.set(row, acker);
     if (result !== undefined) columns.result.set(row, columns.arena.add(result, 0, result.length));
     this.#deadlines.set(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
@@ -333,6 +342,10 @@ export class JobRows {
     result.set(row, 0);
     this.#decoded[row & (DECODED_MAX - 1)] = undefined;
   }
+}
+
+function headOf(phase: Phase, state: JobState): number {
+  return (PHASES.indexOf(phase) << PHASE_SHIFT) | JOB_STATES.indexOf(state);
 }
 
 function hashOfSerial(serial: number): number {

@@ -69,7 +69,7 @@ export class Jobs {
   readonly lists: JobLists;
   readonly turns: JobTurns;
   readonly sweeps = new SweepIndex();
-  /** By tenant: what its jobs take in memory, and in the log. A job that began as a KV row counts as that row, in memory. */
+  /** By tenant: what its jobs take in memory, and in the log. */
   readonly bytesByTenant = new Map<string, number>();
   readonly loggedBytes = new Map<string, number>();
   /** By queue number: the bytes of its `MERGED` rows. */
@@ -133,7 +133,7 @@ export class Jobs {
   isPending(serial: number): boolean {
     const { rows } = this;
     const row = rows.rowOf(serial);
-    return row !== 0 && isPending({ state: rows.stateOf(row), flags: rows.flagsOf(row) });
+    return row !== 0 && rows.phaseOf(row) !== 'finished';
   }
 
   /** The deadline of a job in memory. */
@@ -323,7 +323,7 @@ export class Jobs {
 
   #index(old: Job | undefined, job: Job | undefined): void {
     const either = (old ?? job)!;
-    const { tenant, rowBytes } = either;
+    const { tenant } = either;
     const bytesBefore = this.#budget.usedBytes;
     const had = old ? memoryBytes(old) : 0;
     const has = job ? memoryBytes(job) : 0;
@@ -342,27 +342,22 @@ export class Jobs {
     this.places.update(old, job);
     this.unrefusedBytes += reportedBytes(job) - reportedBytes(old);
     const oldBytes = old ? loggedBytes(old) : 0;
-    const charged = rowBytes === undefined ? tenant : undefined;
-    this.#countLogged(charged, oldBytes, -1, old);
-    this.#countLogged(charged, job ? loggedBytes(job) : 0, 1, job);
+    this.#countLogged(tenant, oldBytes, -1, old);
+    this.#countLogged(tenant, job ? loggedBytes(job) : 0, 1, job);
     if (oldBytes > 0)
       for (const it of DATA_FIELDS)
         if (old![it] !== job?.[it]) this.#state.releaseRecord(sizeInLog(old![it]));
     const released = releasedSize(old?.history, job?.history);
     if (released > 0) this.#state.releaseRecord(released);
     this.cancellingCount += Number(isCancelling(job)) - Number(isCancelling(old));
-    const growth =
-      rowBytes === undefined
-        ? this.#budget.usedBytes - bytesBefore
-        : (job?.rowBytes ?? 0) - (old?.rowBytes ?? 0);
-    addTo(this.bytesByTenant, tenant, growth);
+    addTo(this.bytesByTenant, tenant, this.#budget.usedBytes - bytesBefore);
   }
 
   /** Without `job`, the bytes have one address. */
-  #countLogged(tenant: string | undefined, bytes: number, sign: number, job?: Job): void {
+  #countLogged(tenant: string, bytes: number, sign: number, job?: Job): void {
     if (bytes === 0) return;
     this.loggedCount += sign * (job ? addressCount(job) : 1);
-    if (tenant !== undefined) addTo(this.loggedBytes, tenant, sign * bytes);
+    addTo(this.loggedBytes, tenant, sign * bytes);
   }
 
   /** Its held message, and its lists of dependencies and children. */

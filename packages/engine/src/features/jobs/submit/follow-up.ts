@@ -3,11 +3,10 @@
 import { isDefaultPartition, jobTransactionId, SEALING } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { JOB_FLAG, flagsWithPriority, hasFlag, isHeldJob } from '../records/record.ts';
+import { amend, raise } from '../lifecycle/raise.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, priorityOfJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
-import { Jobs } from '../records/state.ts';
-import { storeJob, updateJob } from '../records/write.ts';
 import { endByUsOf } from './deadline.ts';
 import { envelopeOfJob, holdMessage, isReopenedChild } from './message.ts';
 import type { Submitter } from './names.ts';
@@ -62,15 +61,14 @@ export function followUp(
     job,
     envelopeOfJob({ ...item, partition: job.partition, payload }, producerSub),
   );
-  const flags = flagsWithPriority(job.flags, item.priority);
+  const { priority } = item;
   const { nowUs } = context.state;
   if (item.delayUs > 0 || job.dueUs > nowUs) {
     const latestUs = Math.max(nowUs, job.submittedUs + (item.delayUsMax ?? Infinity));
     const dueUs = item.delayUs && Math.min(nowUs + item.delayUs, latestUs);
     const endByUs = endByUsOf(context.scope.queueNamed(job.queue), dueUs || nowUs);
-    return { merged: updateJob(context, job, { flags: flags & ~JOB_FLAG.PARKED, dueUs, endByUs }) };
+    return { merged: raise(context, job, { kind: 'rescheduled', priority, dueUs, endByUs }) };
   }
-  if (flags === job.flags) return { merged: job };
-  const deadlineUs = context.state.feature(Jobs).deadlineOf(job);
-  return { merged: storeJob(context, job, { ...job, flags }, deadlineUs) };
+  if ((priority ?? 0) === priorityOfJob(job)) return { merged: job };
+  return { merged: amend(context, job, { kind: 'prioritised', priority }) };
 }

@@ -23,15 +23,16 @@ import { decodeOldJobMessage } from '../../../migrations/held-messages/index.ts'
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { chargeWork, partitionWork } from '../../../state/work.ts';
+import type { JobEvent } from '../lifecycle/events.ts';
+import { endJob, raise } from '../lifecycle/raise.ts';
 import { loadData, storeData } from '../records/data.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
 import { isAhead, placeAt, rowNamed } from '../places.ts';
 import { JOB_FLAG, hasFlag } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { plainError } from '../records/secrets.ts';
+import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
 import { JOB_ENDS } from '../sweep.ts';
-import { endJob, setSide, updateJob } from '../records/write.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -45,9 +46,16 @@ export function isReopenedChild(job: Job): boolean {
   return hasFlag(job, JOB_FLAG.CALLED) && hasFlag(job, JOB_FLAG.REPLAYED);
 }
 
-/** The transaction id of a job's message. A child that runs again needs another, because its partition remembers the last. */
+/** The transaction id of a job's message. */
 export function transactionIdOf(job: Job): string {
-  return jobTransactionId(job.id, isReopenedChild(job) ? String(job.dueUs) : job.group);
+  return isReopenedChild(job)
+    ? recalledTransactionId(job.id, job.dueUs)
+    : jobTransactionId(job.id, job.group);
+}
+
+/** A child that runs again needs another transaction id, because its partition remembers the last. */
+export function recalledTransactionId(id: string, dueUs: number): string {
+  return jobTransactionId(id, String(dueUs));
 }
 
 /** A job's message on its way. */
@@ -89,16 +97,20 @@ export function jobIdsOfPush(push: PushCommand | undefined): Set<string> {
   return ids;
 }
 
-/** The change of a job whose message has just got an offset. */
-export function entryOfJob({ state, scope }: PlanContext, job: Job, offset: number): Partial<Job> {
+/** The events of a job whose message has just got an offset. */
+export function eventsOfEntry(
+  { state, scope }: PlanContext,
+  job: Job,
+  offset: number,
+): [JobEvent, ...JobEvent[]] {
   const queue = scope.queueNamed(job.queue)!;
   const row = rowNamed(state, queue, job.partition);
-  const entry = { places: [placeAt(state, row, offset)], enteredUs: state.nowUs };
+  const entered = { kind: 'entered', place: placeAt(state, row, offset) } as const;
   const group = job.group === undefined ? undefined : queue.groupByName(job.group);
   if (group === undefined || group.fromUs <= state.nowUs || isAhead(state, { group, row }, offset))
-    return entry;
+    return [entered];
   const [end, cause] = JOB_ENDS.subscription;
-  return { ...entry, state: end, error: plainError(cause) };
+  return [entered, { kind: 'ended', state: end, cause }];
 }
 
 /** Keeps a job's message in its side row. */
@@ -131,7 +143,7 @@ export function releaseJob(context: PlanContext, job: Job): boolean {
     const { statuses, offsets, errors } = planUnchargedPush(context, push);
     if (errors !== undefined) return false;
     if (statuses[0] === PUSH_STATUS.QUEUED)
-      updateJob(context, job, entryOfJob(context, job, offsets[0]!));
+      raise(context, job, ...eventsOfEntry(context, job, offsets[0]!));
     else endJob(context, job, 'removed', 'its partition has had a message with its id');
     return true;
   });

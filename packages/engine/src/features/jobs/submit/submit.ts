@@ -8,21 +8,37 @@ import { pushOfEnvelopes } from '../../../messaging/envelope/push.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { withDependencies } from '../dependencies/links.ts';
+import type { Linked } from '../dependencies/links.ts';
+import { linkDependencies } from '../dependencies/links.ts';
+import { deadlineOf } from '../lifecycle/deadlines.ts';
+import type { JobEvent } from '../lifecycle/events.ts';
+import { amend } from '../lifecycle/raise.ts';
+import { storeJob } from '../lifecycle/store.ts';
+import type { Next } from '../lifecycle/transition.ts';
+import { transition } from '../lifecycle/transition.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
+import { keepLink, setSide } from '../records/side-rows.ts';
 import { endByUsOf } from './deadline.ts';
 import { NO_FOLLOW_UP, followUp } from './follow-up.ts';
-import { entryOfJob, envelopeOfJob, holdMessage, idRemembered, outgoingJob } from './message.ts';
-import { JOB_FLAG, flagsWithPriority, isOpenState, newJob } from '../records/record.ts';
+import { envelopeOfJob, eventsOfEntry, holdMessage, idRemembered, outgoingJob } from './message.ts';
+import {
+  JOB_FLAG,
+  flagsWithPriority,
+  hasFlag,
+  heldPlace,
+  isOpenState,
+  newJob,
+} from '../records/record.ts';
 import type { Job, JobDraft } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
-import { changedJob, keepLink, setFlag, setSide, storeJob } from '../records/write.ts';
 import { CatchUp } from '../catch-up.ts';
 import { aliasOf, jobOfAlias, mergedKey } from './names.ts';
 import type { Submitter } from './names.ts';
 
 /** How long the repeat of a merged follow-up is recognised. It must not replace a newer payload. */
 const MERGED_ID_US = 600_000_000;
+
+const UNLINKED: Linked = { blockers: 0, error: undefined };
 
 /** The job that an item repeats, or that has its key. */
 export interface Found {
@@ -40,7 +56,7 @@ interface Admitted {
 interface Entering {
   readonly position: number;
   readonly item: JobItem;
-  readonly job: Job;
+  readonly job: JobDraft;
 }
 
 /** The jobs of one command. Those that can start at once share a push. */
@@ -122,22 +138,23 @@ export class Submission {
     draft.parent = this.#parent?.serial ?? 0;
     draft.parentStep = this.#parent?.step ?? 0;
     draft.alias = aliasOf(scope, item);
-    let job: Job = draft;
-    if (after !== undefined) job = withDependencies(context, job, [after.id]);
-    if (item.dependsOn.length > 0)
-      job = withDependencies(
-        context,
-        job,
-        item.dependsOn.map((it) => this.#substitutes.get(it) ?? it),
-        this.#missing.get(position),
-      );
+    const awaited = after
+      ? [after.id]
+      : item.dependsOn.map((it) => this.#substitutes.get(it) ?? it);
+    const { blockers, error } =
+      awaited.length > 0
+        ? linkDependencies(context, draft, awaited, this.#missing.get(position))
+        : UNLINKED;
+    if (awaited.length > 0) draft.flags |= JOB_FLAG.DEPENDENT;
+    draft.blockers = blockers;
     context.quotas.chargeMessages(context, 1);
-    if (job.blockers + item.delayUs > 0 || job.state === 'failed') {
-      holdMessage(context, job, envelopeOfJob(item, this.#command.producerSub));
-      const places = [{ queue: queue.number, partition: 0, offset: job.serial }];
-      this.#store(item, job, { places, dueUs: item.delayUs && state.nowUs + item.delayUs });
+    if (blockers + item.delayUs > 0 || error !== undefined) {
+      holdMessage(context, draft, envelopeOfJob(item, this.#command.producerSub));
+      draft.places = [heldPlace(queue.number, draft.serial)];
+      draft.dueUs = item.delayUs && state.nowUs + item.delayUs;
+      this.#store(item, draft, error ? [{ kind: 'failed', error, letter: 0 }] : []);
     } else {
-      this.#ready.push({ position, item, job });
+      this.#ready.push({ position, item, job: draft });
       for (const name of names) if (name !== undefined) this.#names.add(name);
     }
   }
@@ -159,7 +176,7 @@ export class Submission {
     assert(errors === undefined, 'the push of a job failed after it was admitted');
     ready.forEach(({ position, item, job }, i) => {
       if (statuses[i] === PUSH_STATUS.QUEUED)
-        return this.#store(item, job, entryOfJob(context, job, offsets[i]!));
+        return this.#store(item, job, eventsOfEntry(context, job, offsets[i]!));
       const { code, message } = idRemembered(job.id);
       this.refused.push({ position, code, error: message });
     });
@@ -169,8 +186,8 @@ export class Submission {
   #keepForCaller(serial: number): void {
     const context = this.#context;
     if (this.#parent) return;
-    if (isOpenState(this.#jobs.stateOf(serial)))
-      setFlag(context, this.#jobs.get(serial)!, JOB_FLAG.FOUND);
+    const job = isOpenState(this.#jobs.stateOf(serial)) ? this.#jobs.get(serial) : undefined;
+    if (job && !hasFlag(job, JOB_FLAG.FOUND)) amend(context, job, { kind: 'found' });
   }
 
   #openJobOfKey(item: JobItem): Job | undefined {
@@ -180,10 +197,11 @@ export class Submission {
     }
   }
 
-  #store(item: JobItem, job: Job, change: Partial<Job>): void {
-    const stored: JobDraft = changedJob(this.#context.state, job, change);
-    stored.flags |= this.#jobs.lists.listingFlag(job.tenant);
-    storeJob(this.#context, undefined, stored);
+  #store(item: JobItem, job: JobDraft, events: readonly JobEvent[]): void {
+    job.flags |= this.#jobs.lists.listingFlag(job.tenant);
+    let next: Next = { job, deadlineUs: deadlineOf(job) };
+    for (const event of events) next = transition(this.#context.state, next.job, event);
+    storeJob(this.#context, undefined, next);
     this.#alias(item, job);
   }
 

@@ -3,14 +3,15 @@
 import type { JobHolder } from '@queen-ts/protocol';
 import { countUnstarted, refund } from '../../../messaging/flow-control/refund.ts';
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
+import { putCursor } from '../../../messaging/groups/moves.ts';
 import { stopAtHeld } from '../../../messaging/groups/skipping.ts';
+import { BatchLimits } from '../../../messaging/pop/batch-limits.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import { holderOf } from '../change.ts';
 import { retainedRow } from '../places.ts';
 import { isOpenState, isSuspended } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
-import { BatchLimits } from './batch-limits.ts';
 
 /** A delivery of a job. */
 export interface Delivery {
@@ -41,6 +42,6 @@ export function giveBack(context: PlanContext, { group, place }: Delivery): void
   state.feature(BatchLimits).noteStep(at, place.offset, leaseEnd > place.offset + 1);
   const next = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(at.row));
   if (next === place.offset || group.conflation) stopAtHeld(context, at, place.offset);
-  else context.emit(released(readCursor(state, cursorRow)));
+  else putCursor(context, released(readCursor(state, cursorRow)));
   refund(context, cursorRow, unstarted);
 }

@@ -21,24 +21,24 @@ import { derivedId } from '../../../messaging/push/derived-id.ts';
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { cutoffsOf } from '../../../messaging/retention/cutoffs.ts';
 import { openBlock } from '../../../messaging/stored-blocks.ts';
-import type { GroupAt } from '../../../state/job-events.ts';
+import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import type { State } from '../../../state/state.ts';
 import { COST_BYTES_PER_WORK, STEP_WORK, chargeWork, partitionWork } from '../../../state/work.ts';
 import { leavePlaces } from '../cancellation/tombstones.ts';
+import { amend } from '../lifecycle/raise.ts';
 import { placeAt } from '../places.ts';
 import { SIDE } from '../records/keys.ts';
 import { isSuspended, priorityOfJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { storeJob } from '../records/write.ts';
 
 /** Jobs that outnumber the messages which they keep move at most this often, however short the retention is. */
 const RARELY_US = 86_400_000_000;
 
-/** See `JobEvents.moveWaiting`. */
+/** See `JobHooks.moveWaiting`. */
 export function moveWaiting(context: PlanContext, row: number): boolean {
   const { state } = context;
   if (context.isDiskFull || state.maintenance.pushPaused) return true;
@@ -124,8 +124,7 @@ function move(context: PlanContext, at: GroupAt, job: Job, offset: number): bool
   const places = job.places.map((it) =>
     it.partition === from!.partition && it.offset === offset ? to! : it,
   );
-  // The attempts of a new hand-out count from 1 again.
-  storeJob(context, job, { ...job, places, acker: undefined }, jobs.deadlineOf(job));
+  amend(context, job, { kind: 'moved', places });
   settleSkipped(context, at, offset);
   reserveNewest(context, row, group.number);
   const cursorRow = state.cursors.find(row, group.number);

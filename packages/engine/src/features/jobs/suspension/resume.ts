@@ -2,14 +2,15 @@
 // repair or a change of mode the next claim stops there again.
 
 import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
+import { putCursor, putHandout } from '../../../messaging/groups/moves.ts';
 import { readHandout, waiting } from '../../../messaging/pop-mode/handout-row.ts';
 import { unsettledRun } from '../../../state/handouts.ts';
-import type { GroupAt } from '../../../state/job-events.ts';
+import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { groupsAt } from '../places.ts';
 import { placeIn } from '../records/keys.ts';
-import { setSide } from '../records/write.ts';
+import { setSide } from '../records/side-rows.ts';
 
 /** Whether a cursor is at a suspended job before `offset`, where it must stay. */
 function waitsBefore(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {
@@ -33,11 +34,12 @@ export function stepResume(context: PlanContext, key: Uint8Array): void {
     if (cursorRow === 0) continue;
     const isFreed =
       cursors.isStopped(cursorRow) && !waitsBefore(state, { group, row }, cursorRow, place.offset);
-    if (isFreed) context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
+    if (isFreed)
+      putCursor(context, withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     const handout = group.heldHandouts && handouts.find(cursorRow, place.offset);
     const isHeld = handout !== 0 && handouts.isStopped(handout);
     if (isHeld)
-      context.emit({
+      putHandout(context, {
         ...readHandout(state, handout),
         ...waiting(state.nowUs),
         firstUs: state.nowUs,

@@ -1,18 +1,18 @@
 // Refuses the acks whose results, progress or errors cannot be stored, before their first effect.
 
 import type { AckCommand, Refused, SettleCommand } from '@queen-ts/protocol';
-import { hasUnadopted } from '../../migrations/job-adoption/index.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import { plannedJob } from './access.ts';
-import { refuseResults } from './records/room.ts';
-import { partitionOfItem } from './records/secret-commands.ts';
-import { LEADER_LACKS_KEY } from '../../state/sealed-text.ts';
-import { hasCipher } from './records/secrets.ts';
-import { Jobs } from './records/state.ts';
+import { hasUnadopted } from '../../../migrations/job-adoption/index.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { plannedJob } from '../access.ts';
+import { refuseResults } from '../records/room.ts';
+import { partitionOfItem } from '../records/secret-commands.ts';
+import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
+import { hasCipher } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
 
 type Ack = AckCommand | SettleCommand;
 
-/** See `JobEvents.refuseReports`. */
+/** See `JobHooks.refuseReports`. */
 export function refuseReports(context: PlanContext, commands: readonly Ack[]): Refused | undefined {
   const { state, scope } = context;
   const { sealed } = state.feature(Jobs).places;

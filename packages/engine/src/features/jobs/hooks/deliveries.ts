@@ -2,24 +2,25 @@
 
 import { assert } from '@queen-ts/base';
 import type { BlockSpan } from '@queen-ts/protocol';
-import type { GroupAt, JobMarks } from '../../state/job-events.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import { linkToCopy } from './copies.ts';
-import { eachJobIn, placeAt } from './places.ts';
-import type { Placed } from './records/place-index.ts';
-import { completePlainJob, startPlainJob } from './records/plain.ts';
-import { JOB_FLAG, concernsGroup, isWithheld } from './records/record.ts';
-import { Jobs } from './records/state.ts';
-import { completeJob, updateJob } from './records/write.ts';
-import { reopenFailed } from './redelivered.ts';
+import type { GroupAt, JobMarks } from '../../../state/job-hooks.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { linkToCopy } from '../copies.ts';
+import { raise } from '../lifecycle/raise.ts';
+import { completeJob } from '../lifecycle/reports.ts';
+import { eachJobIn, placeAt } from '../places.ts';
+import { completePlainJob, startPlainJob } from '../plain/runs.ts';
+import type { Placed } from '../records/place-index.ts';
+import { concernsGroup, isWithheld } from '../records/record.ts';
+import { Jobs } from '../records/state.ts';
+import { reopenFailed } from '../redelivered.ts';
 
 interface Marks extends JobMarks {
   readonly jobs: number[];
   steps: number[] | undefined;
 }
 
-/** See `JobEvents.delivered`. */
+/** See `JobHooks.delivered`. */
 export function startJobs(
   context: PlanContext,
   at: GroupAt,
@@ -60,14 +61,7 @@ function startJob(
   const job = jobs.get(place.serial)!;
   if (!concernsGroup(job, group)) return undefined;
   assert(!isWithheld(job), 'a cancelled job is delivered');
-  const started = updateJob(context, job, {
-    state: 'running',
-    flags: job.flags & ~JOB_FLAG.KV_WORKER,
-    attempts: job.attempts + 1,
-    runner: group.number,
-    startedUs: (job.step > 0 && job.startedUs) || state.nowUs,
-    error: job.state === 'removed' ? undefined : job.error,
-  });
+  const started = raise(context, job, { kind: 'delivered', runner: group.number });
   // A queue keeps its copies when its route is removed.
   const { base } = group.queue;
   if (base.isReader || base.name !== job.queue) linkToCopy(context, started, at);
@@ -75,7 +69,7 @@ function startJob(
   return job.step;
 }
 
-/** See `JobEvents.marksOf`. */
+/** The marks of a claim that was delivered before. */
 export function marksOf(state: State, at: GroupAt, spans: readonly BlockSpan[]): JobMarks {
   const marks: Marks = { jobs: [], steps: undefined };
   for (const range of rangesOf(spans))

@@ -2,9 +2,9 @@
 // message, and double until they take all there is. Only the leader knows of this.
 
 import { JOB_LIMITS } from '@queen-ts/protocol';
-import type { GroupAt } from '../../../state/job-events.ts';
-import type { State } from '../../../state/state.ts';
-import { SortedRows } from '../../../tables/sorted-rows.ts';
+import type { GroupAt } from '../../state/job-hooks.ts';
+import type { State } from '../../state/state.ts';
+import { SortedRows } from '../../tables/sorted-rows.ts';
 
 /** Beyond this many cursors, one is forgotten for each new one. */
 const CURSORS_MAX = 65_536;
@@ -31,7 +31,7 @@ export class BatchLimits {
     steps.add([...key, offset]);
   }
 
-  /** See `JobEvents.batchEnd`. */
+  /** Where an ordered batch that starts at `from` must end. */
   endOf(at: GroupAt, from: number): number {
     const row = this.#steps.count === 0 ? undefined : this.#steps.first(this.#keyOf(at));
     if (row === undefined) return Infinity;

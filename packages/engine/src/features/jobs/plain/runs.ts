@@ -8,14 +8,14 @@ import type { GroupState } from '../../../state/queue-state.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { Quotas } from '../../quotas/state.ts';
-import { storeData } from './data.ts';
-import type { Placed } from './place-index.ts';
-import { JOB_FLAG, readData, writeData } from './record.ts';
-import type { Completion } from './rows.ts';
-import { SHORT_RESULT_BYTES } from './size.ts';
-import { Jobs } from './state.ts';
-import type { PlainRun } from './state.ts';
-import type { Acked } from './write.ts';
+import type { Acked } from '../lifecycle/reports.ts';
+import { storeData } from '../records/data.ts';
+import type { Placed } from '../records/place-index.ts';
+import { readData, writeData } from '../records/record.ts';
+import type { Completion } from '../records/rows.ts';
+import { SHORT_RESULT_BYTES } from '../records/size.ts';
+import { Jobs } from '../records/state.ts';
+import type { PlainRun } from '../records/state.ts';
 
 /** Planning is synchronous, so all engines of a thread can share this. */
 const WRITER = new ByteWriter({ capacity: 256 });
@@ -49,12 +49,12 @@ export function completePlainJob(
     : acked?.resultDueUs === undefined;
   const row =
     isLast && !group.queue.options.encryptionEnabled ? plainRowAt(state, group, place) : 0;
-  if (row === 0) return false;
+  if (row === 0 || (json === undefined && acked?.isFinal)) return false;
   const bytes = typeof json === 'string' ? encodeUtf8(json) : json;
   if ((bytes?.length ?? 0) > SHORT_RESULT_BYTES && hasQuota(state, group.queue.tenant))
     return false;
   const completion = {
-    flags: bytes ? 0 : JOB_FLAG.BARE,
+    isBare: !bytes,
     acker: bytes ? 0 : (acked?.acker ?? 0),
     result: bytes && storeData(context, place.serial, bytes),
   };
@@ -82,7 +82,7 @@ function emitRun(context: PlanContext, run: PlainRun): void {
   out.varint(place.partition);
   out.varint(place.offset);
   if (completion !== undefined) writeData(out, completion.result);
-  if (completion?.flags) out.varint(completion.acker);
+  if (completion && !completion.result) out.varint(completion.acker);
   chargeWork(context.state, WORK.MESSAGE);
   context.state.feature(Jobs).plannedRun = run;
   context.emit({ kind: 'jobRun', bytes: out.written() });
@@ -95,7 +95,7 @@ export function decodeRun(bytes: Uint8Array): JobRun {
   if (reader.remaining === 0) return { group, partition, offset, completion: undefined };
   const result = readData(reader);
   const completion = {
-    flags: result ? 0 : JOB_FLAG.BARE,
+    isBare: !result,
     acker: result ? 0 : reader.varint(),
     result,
   };
