@@ -39,6 +39,22 @@ test.each(['ordered', 'pop'])('a job that nobody holds cannot be completed: %s',
   expect((await post('/jobs/a/complete', { leaseId, result: 1 })).state).toBe('completed');
 });
 
+test.each(['ordered', 'pop'])('an ack without a result is final: %s', async (mode) => {
+  const { submit, pop, ack, post, job } = await start({}, mode);
+  await submit({ id: 'a' });
+  const [message] = await pop();
+  await ack(message);
+  expect(await job('a')).toMatchObject({ state: 'completed' });
+  expect((await job('a')).waitingFor).toBeUndefined();
+  const { leaseId } = message;
+  expect(await post('/jobs/a/complete', { leaseId, result: 1 })).toMatchObject({
+    code: 'job_ended',
+    error: expect.stringContaining('resultFollows'),
+  });
+  expect((await post('/jobs/a/complete', { leaseId })).state).toBe('completed');
+  expect((await job('a')).result).toBeUndefined();
+});
+
 test.each(['q', 'other'])(
   'a job that is replayed to a partition of %s is erased with it',
   async (queue) => {

@@ -4,14 +4,14 @@ import { readJobsById } from '@queen-ts/engine';
 import {
   decodeJob,
   decodeChange,
-  decodeRun,
   isSuspended,
   jobsCommand,
   lastNumber,
+  readRanges,
   SIDE,
   splitSideKey,
 } from '@queen-ts/engine/testing';
-import type { Job } from '@queen-ts/engine/testing';
+import type { Job, JobRun } from '@queen-ts/engine/testing';
 import { EFFECT, jobIdIn } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { CALLS, FOLLOWED_KEY, MixedCalls } from './calls.ts';
@@ -221,23 +221,29 @@ export class MixedJobs {
       const { old, job } = decodeChange(effect.bytes, (it) => this.#records.get(it));
       // The jobs of other tenants have no record here.
       if (old ?? job) this.#changed((old ?? job)!.serial, job, nowUs);
-    } else if (effect.kind === 'jobRun') this.#ran(decodeRun(effect.bytes), nowUs);
+    } else if (effect.kind === 'jobRanges')
+      readRanges(effect.bytes, (it) =>
+        'job' in it ? this.#changed(it.job.serial, it.job, nowUs) : this.#ran(it, nowUs),
+      );
     else if (effect.kind === 'jobPage')
       this.#scene.host.count(effect.taken.length > 0 ? 'jobArchived' : 'jobPageChanged');
   }
 
   /** The effect names only the message of a job that starts or completes. */
-  #ran(
-    { group, partition, offset, completion }: ReturnType<typeof decodeRun>,
-    nowUs: number,
-  ): void {
+  #ran({ group, partition, offset, completion }: JobRun, nowUs: number): void {
     const old = [...this.#records.values()].find(({ places }) =>
       places.some((it) => it.partition === partition && it.offset === offset),
     );
     if (old === undefined) return;
     const change: Partial<Job> = completion
-      ? { state: 'completed', flags: old.flags | completion.flags, result: completion.result }
-      : { state: 'running', attempts: old.attempts + 1, runner: group, startedUs: nowUs };
+      ? { phase: 'finished', state: 'completed', result: completion.result }
+      : {
+          phase: 'running',
+          state: 'running',
+          attempts: old.attempts + 1,
+          runner: group,
+          startedUs: nowUs,
+        };
     this.#scene.host.count('jobRun');
     this.#changed(old.serial, { ...old, ...change, updatedUs: nowUs }, nowUs);
   }

@@ -237,6 +237,7 @@ export class PlanContext {
 
   /** Begins a command or a step of background work, which may add `commandBytesMax` to the entry. */
   startStep(): void {
+    this.head.close();
     this.#stepStartBytes = this.entryBytes;
     this.#copiedBytes = 0;
   }
@@ -315,12 +316,23 @@ export class PlanContext {
 
   /** Writes an effect to the entry and applies it. */
   emit(effect: Exclude<Effect, MoveEffect>): void {
+    if (effect.kind !== 'jobData') this.head.close();
     this.#write(effect);
   }
 
   /** The same for an effect that may pass jobs. The caller must tell them, as `messaging/groups/moves.ts` does. */
   emitMove(effect: MoveEffect): void {
     this.#write(effect);
+  }
+
+  /**
+   * The bytes of an effect that the caller adds to, and applies itself. It ends with the step or at the next {@link emit}.
+   * Cursor moves and `jobData` do not end it, so it must mean the same before and after them.
+   */
+  extend(kind: 'jobRanges'): ByteWriter {
+    this.writesBegun += 1;
+    this.checkStepBytes();
+    return this.head.extend(kind);
   }
 
   #write(effect: Effect): void {

@@ -41,6 +41,9 @@ export interface RecordedOutcome {
   readonly bytes: Uint8Array;
 }
 
+/** The effects that a feature encodes itself. */
+export type BytesEffect = Extract<Effect, { readonly bytes: Uint8Array }>;
+
 /** Collects the effects of one planning cycle. */
 export class EntryWriter {
   readonly #writer = new ByteWriter({ capacity: 4096 });
@@ -49,6 +52,9 @@ export class EntryWriter {
   #effectCount = 0;
   #outcomesAt = ENTRY_HEAD_SIZE;
   #lastPut: HandoutPutEffect | undefined;
+  /** The effect that {@link extend} has begun. */
+  readonly #openBytes = new ByteWriter({ capacity: 1024 });
+  #openKind: BytesEffect['kind'] | undefined;
 
   /** Effects written since {@link open}. */
   get effectCount(): number {
@@ -57,7 +63,7 @@ export class EntryWriter {
 
   /** Size of the head so far, in bytes. */
   get sizeBytes(): number {
-    return this.#writer.length + this.#outcomes.length;
+    return this.#writer.length + this.#outcomes.length + this.#openBytes.length;
   }
 
   /** Whether neither an effect nor an outcome was written since {@link open}. */
@@ -74,6 +80,8 @@ export class EntryWriter {
     this.#nowUs = entry.nowUs;
     this.#effectCount = 0;
     this.#lastPut = undefined;
+    this.#openKind = undefined;
+    this.#openBytes.clear();
     this.#writer.clear();
     this.#outcomes.clear();
     this.#writer.u8(ENTRY_FORMAT_VERSION);
@@ -98,6 +106,28 @@ export class EntryWriter {
     writeEffect(this.#writer, effect, this.#nowUs);
   }
 
+  /** The bytes of an effect that may grow until {@link close}. It follows the effects that are added meanwhile. */
+  extend(kind: BytesEffect['kind']): ByteWriter {
+    if (this.#openKind !== kind) {
+      this.close();
+      this.#openKind = kind;
+      this.#effectCount += 1;
+    }
+    return this.#openBytes;
+  }
+
+  /** Ends the effect of {@link extend}, if one is open. */
+  close(): void {
+    if (this.#openKind === undefined) return;
+    writeEffect(
+      this.#writer,
+      { kind: this.#openKind, bytes: this.#openBytes.written() },
+      this.#nowUs,
+    );
+    this.#openKind = undefined;
+    this.#openBytes.clear();
+  }
+
   /** Adds the outcome of a request that had effects. */
   outcome(request: RequestId, bytes: Uint8Array, owner = 0): void {
     const keyFlag = request.isClientKey ? OUTCOME_FLAG.CLIENT_KEY : 0;
@@ -110,6 +140,7 @@ export class EntryWriter {
 
   /** Returns a copy of the finished head. */
   finish(): Uint8Array {
+    this.close();
     const outcomes = this.#outcomes.written();
     this.#writer.view.setUint32(4, this.#effectCount, true);
     this.#writer.view.setUint32(20, outcomes.length, true);

@@ -1,6 +1,7 @@
 // Connects jobs to the engine (ADR 0099).
 
 import { decodeUtf8 } from '@queen-ts/base';
+import { decodeRun } from '../../migrations/job-runs/index.ts';
 import type { FrozenEffects } from '../../state/feature-types.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
@@ -9,7 +10,7 @@ import type { State } from '../../state/state.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { decodePage } from './archive/page.ts';
 import { ARCHIVE_PASSES } from './archive/pass.ts';
-import { applyRun } from './plain/runs.ts';
+import { applyRanges, applyRun } from './plain/plain-jobs.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { planRetryJob } from './dependencies/repair.ts';
@@ -47,7 +48,8 @@ export const JOBS: EngineFeature = {
       apply: (state, effect) => state.feature(Jobs).applyChange(effect),
       livePayload: null,
     },
-    jobRun: { apply: (state, { bytes }) => applyRun(state, bytes), livePayload: null },
+    jobRun: { apply: (state, { bytes }) => applyRun(state, decodeRun(bytes)), livePayload: null },
+    jobRanges: { apply: (state, { bytes }) => applyRanges(state, bytes), livePayload: null },
     jobPage: { apply: (state, effect) => state.feature(Jobs).applyPage(effect), livePayload: null },
     jobData: {
       apply: () => undefined,

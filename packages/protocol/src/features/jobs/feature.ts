@@ -182,8 +182,10 @@ export const JOBS = {
     storedRecord('jobSideSet', ROW),
     // A new record, what has changed in one, or its removal.
     bytesRecord('jobChange', 1),
-    // The start or the completion of a plain job, by its message.
+    // The start or the completion of one plain job. Only release 0.7.0 writes it.
     bytesRecord('jobRun', 2),
+    // From cluster version 9: plain jobs that are submitted, started or completed.
+    bytesRecord('jobRanges', 3),
     // Data in this entry's payload. It is kept while a row of that job, or that page, has its address.
     storedRecord(
       'jobData',

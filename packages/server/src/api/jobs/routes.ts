@@ -397,10 +397,10 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       200: returns(
         schemas.ChangedJob,
         { state: 'completed' },
-        'A job that has ended stays as it is, except that a completed one gets a missing result.',
+        'A job that has ended stays as it is, except that a completed one gets a missing result, unless its own ack has completed it without announcing one.',
       ),
     },
-    errors: REPORT_ERRORS,
+    errors: [...REPORT_ERRORS, 'job_ended'],
     bodyBudget: 'ackBudget',
     handle: (call) => report(call, 'complete'),
   }),

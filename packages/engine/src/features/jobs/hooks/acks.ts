@@ -20,7 +20,7 @@ import { amend, raise } from '../lifecycle/raise.ts';
 import type { Acked } from '../lifecycle/reports.ts';
 import { completeJob, lacksResult } from '../lifecycle/reports.ts';
 import { jobAt, placeAt } from '../places.ts';
-import { completePlainJob } from '../plain/runs.ts';
+import { completePlainJob } from '../plain/plain-jobs.ts';
 import type { Job } from '../records/record.ts';
 import { isJobFor, isOpenState, isWithheld, leaseMark } from '../records/record.ts';
 import { fitError, fitProgress } from '../records/room.ts';

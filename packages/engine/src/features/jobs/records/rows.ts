@@ -36,7 +36,7 @@ export interface StoredJob {
   readonly deadlineUs: number;
 }
 
-/** What the completion of a plain job changes. */
+/** What the completion of a plain job changes. The first two count only without a result. */
 export interface Completion {
   readonly isBare: boolean;
   readonly acker: number;
@@ -289,9 +289,11 @@ export class JobRows {
   complete(row: number, { isBare, acker, result }: Completion, nowUs: number): void {
     const columns = this.#columns;
     this.#change(row, COMPLETED, nowUs);
-    if (isBare) columns.flags.set(row, columns.flags.get(row) | JOB_FLAG.BARE);
-    columns.acker.set(row, acker);
     if (result !== undefined) columns.result.set(row, columns.arena.add(result, 0, result.length));
+    else {
+      if (isBare) columns.flags.set(row, columns.flags.get(row) | JOB_FLAG.BARE);
+      columns.acker.set(row, acker);
+    }
     this.#deadlines.set(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
   }
 

@@ -93,8 +93,7 @@ export class Jobs {
   onChanged: ((serial: number, parent: number) => void) | undefined = undefined;
   /** The change that the leader emits next, so that it need not decode its own effect. */
   planned: JobChange | undefined = undefined;
-  /** The same for a plain job, and for the jobs that it takes out of memory. */
-  plannedRun: PlainRun | undefined = undefined;
+  /** The leader keeps the jobs of the page that it is about to emit here, to avoid decoding them again. */
   taken: readonly Job[] | undefined = undefined;
   readonly #skipped: SkippedPlaces;
   readonly #state: State;
@@ -197,6 +196,10 @@ export class Jobs {
     this.#change(this.planned ?? decodeChange(bytes, (serial) => this.inMemory(serial)));
   }
 
+  add(job: Job, dueUs: number): void {
+    this.#change({ old: undefined, job, dueUs });
+  }
+
   /** Applies the effect of cluster version 6. */
   applyRecord({ key, value: row, dueUs }: EffectOf<'jobSet'>): void {
     const serial = lastNumber(key);
@@ -219,7 +222,6 @@ export class Jobs {
     const serial = rows.serialOf(row);
     const own = lists.tallyOf({ tenant, queue: name })!;
     const before = this.#budget.usedBytes;
-    this.plannedRun = undefined;
     const to = completion ? 'completed' : 'running';
     lists.changeState(own, serial, rows.flagsOf(row), rows.stateOf(row), to);
     if (completion === undefined) rows.start(row, group.number, this.#state.nowUs);

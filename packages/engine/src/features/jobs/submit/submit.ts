@@ -16,6 +16,7 @@ import { amend } from '../lifecycle/raise.ts';
 import { storeJob } from '../lifecycle/store.ts';
 import type { Next } from '../lifecycle/transition.ts';
 import { transition } from '../lifecycle/transition.ts';
+import { submitPlainJob } from '../plain/plain-jobs.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { keepLink, setSide } from '../records/side-rows.ts';
 import { endByUsOf } from './deadline.ts';
@@ -201,7 +202,7 @@ export class Submission {
     job.flags |= this.#jobs.lists.listingFlag(job.tenant);
     let next: Next = { job, deadlineUs: deadlineOf(job) };
     for (const event of events) next = transition(this.#context.state, next.job, event);
-    storeJob(this.#context, undefined, next);
+    if (!submitPlainJob(this.#context, next)) storeJob(this.#context, undefined, next);
     this.#alias(item, job);
   }
 

@@ -1,8 +1,9 @@
-// Starts and completes plain jobs (`isPlain`) without decoding them. The effect names a message, and implies the change
-// of its job's row. A function that returns false has changed nothing, and the caller writes the record.
+// Submits, starts and completes plain jobs (`isPlain`) by range. A start and a completion change only the columns of a
+// row. A function that returns false has changed nothing, and the caller writes the record.
 
-import { ByteReader, ByteWriter, assert, encodeUtf8 } from '@queen-ts/base';
+import { assert, encodeUtf8 } from '@queen-ts/base';
 import type { JobReport } from '@queen-ts/protocol';
+import { hasJobRanges } from '../../../migrations/job-runs/index.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState } from '../../../state/queue-state.ts';
 import type { State } from '../../../state/state.ts';
@@ -11,21 +12,24 @@ import { Quotas } from '../../quotas/state.ts';
 import type { Acked } from '../lifecycle/reports.ts';
 import { storeData } from '../records/data.ts';
 import type { Placed } from '../records/place-index.ts';
-import { readData, writeData } from '../records/record.ts';
-import type { Completion } from '../records/rows.ts';
+import { isPlain } from '../records/record.ts';
 import { SHORT_RESULT_BYTES } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
 import type { PlainRun } from '../records/state.ts';
+import type { JobRun, SubmittedJob } from './ranges.ts';
+import { RangeWriter, readRanges } from './ranges.ts';
 
 /** Planning is synchronous, so all engines of a thread can share this. */
-const WRITER = new ByteWriter({ capacity: 256 });
+const RANGES = new RangeWriter();
 
-/** The effect `jobRun`. Without a completion, the job starts. */
-export interface JobRun {
-  readonly group: number;
-  readonly partition: number;
-  readonly offset: number;
-  readonly completion: Completion | undefined;
+/** Stores a new job if it is plain. */
+export function submitPlainJob(context: PlanContext, next: SubmittedJob): boolean {
+  const { state } = context;
+  if (!hasJobRanges(state) || !isPlain(next.job)) return false;
+  chargeWork(state, 2 * WORK.ROW);
+  RANGES.submitted(context.extend('jobRanges'), next);
+  state.feature(Jobs).add(next.job, next.deadlineUs);
+  return true;
 }
 
 export function startPlainJob(context: PlanContext, group: GroupState, place: Placed): boolean {
@@ -49,13 +53,13 @@ export function completePlainJob(
     : acked?.resultDueUs === undefined;
   const row =
     isLast && !group.queue.options.encryptionEnabled ? plainRowAt(state, group, place) : 0;
-  if (row === 0 || (json === undefined && acked?.isFinal)) return false;
+  if (row === 0) return false;
   const bytes = typeof json === 'string' ? encodeUtf8(json) : json;
   if ((bytes?.length ?? 0) > SHORT_RESULT_BYTES && hasQuota(state, group.queue.tenant))
     return false;
   const completion = {
-    isBare: !bytes,
-    acker: bytes ? 0 : (acked?.acker ?? 0),
+    isBare: acked?.isFinal !== true,
+    acker: acked?.acker ?? 0,
     result: bytes && storeData(context, place.serial, bytes),
   };
   emitRun(context, { row, group, place, completion });
@@ -65,7 +69,7 @@ export function completePlainJob(
 /** The row of the job at a place, if it is plain and the group may run it. Otherwise 0. */
 function plainRowAt(state: State, { name }: GroupState, { serial }: Placed): number {
   const { rows } = state.feature(Jobs);
-  const row = serial && rows.rowOf(serial);
+  const row = serial && hasJobRanges(state) ? rows.rowOf(serial) : 0;
   return row !== 0 && rows.isPlainFor(row, name) ? row : 0;
 }
 
@@ -75,43 +79,31 @@ function hasQuota(state: State, tenant: string): boolean {
 }
 
 function emitRun(context: PlanContext, run: PlainRun): void {
-  const { group, place, completion } = run;
-  const out = WRITER;
-  out.clear();
-  out.varint(group.number);
-  out.varint(place.partition);
-  out.varint(place.offset);
-  if (completion !== undefined) writeData(out, completion.result);
-  if (completion && !completion.result) out.varint(completion.acker);
+  const {
+    group,
+    place: { partition, offset },
+    completion,
+  } = run;
   chargeWork(context.state, WORK.MESSAGE);
-  context.state.feature(Jobs).plannedRun = run;
-  context.emit({ kind: 'jobRun', bytes: out.written() });
+  RANGES.ran(context.extend('jobRanges'), { group: group.number, partition, offset, completion });
+  context.state.feature(Jobs).applyRun(run);
 }
 
-/** Throws CodecError on damage. */
-export function decodeRun(bytes: Uint8Array): JobRun {
-  const reader = new ByteReader(bytes);
-  const [group, partition, offset] = [reader.varint(), reader.varint(), reader.varint()];
-  if (reader.remaining === 0) return { group, partition, offset, completion: undefined };
-  const result = readData(reader);
-  const completion = {
-    isBare: !result,
-    acker: result ? 0 : reader.varint(),
-    result,
-  };
-  return { group, partition, offset, completion };
+/** Applies the effect `jobRanges`. */
+export function applyRanges(state: State, bytes: Uint8Array): void {
+  readRanges(bytes, (it) =>
+    'job' in it ? state.feature(Jobs).add(it.job, it.deadlineUs) : applyRun(state, it),
+  );
 }
 
-export function applyRun(state: State, bytes: Uint8Array): void {
+export function applyRun(
+  state: State,
+  { group: number, partition, offset, completion }: JobRun,
+): void {
   const jobs = state.feature(Jobs);
-  jobs.applyRun(jobs.plannedRun ?? runOf(state, decodeRun(bytes)));
-}
-
-function runOf(state: State, { group: number, partition, offset, completion }: JobRun): PlainRun {
-  const { rows, places } = state.feature(Jobs);
   const group = state.groups.get(number)!;
   const place = { queue: group.queue.number, partition, offset };
-  const row = rows.rowOf(places.serialAt(place));
+  const row = jobs.rows.rowOf(jobs.places.serialAt(place));
   assert(row !== 0, 'a job to start or complete does not exist');
-  return { row, group, place, completion };
+  jobs.applyRun({ row, group, place, completion });
 }
