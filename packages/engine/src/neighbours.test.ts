@@ -437,7 +437,8 @@ describe('large job records', () => {
   test('are swept in a few entries', () => {
     const { driver, engine, pass, counts } = startLarge();
     driver.deleteQueue('q');
-    expect([pass(1).length > 10, counts[0]]).toEqual([false, 0]);
+    // Later entries move the records to the archive.
+    expect([pass(0.2).length > 10, counts[0]]).toEqual([false, 0]);
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 });

@@ -139,7 +139,7 @@ export function fillArchive(driver: EngineDriver): void {
 /** Leaves durable jobs that run, sleep, wait for a child and compensate, and one in the archive. The driver's pages must be small. */
 export function fillHistories(driver: EngineDriver): void {
   driver.configure('flows', { durableSteps: true, jobDeadlineSeconds: 3600, jobKeepSeconds: 600 });
-  const ids = ['done', 'running', 'sleeping', 'calling', 'cancelling'];
+  const ids = ['returned', 'stepping', 'sleeping', 'calling', 'cancelling'];
   const items = ids.map((id) => ({ id, queue: 'flows', partition: id }));
   plan(driver, jobsCommand(items, driver.mintId(items.length)));
   for (const id of ids) {
@@ -149,11 +149,11 @@ export function fillHistories(driver: EngineDriver): void {
     const write = { id, leaseId, from: 0, dueMs: undefined, suspends: false };
     const run = entryOf(
       'step',
-      `{"kind":"run","name":"a","result":"${id.repeat(id === 'done' ? 200 : 1)}"}`,
+      `{"kind":"run","name":"a","result":"${id.repeat(id === 'returned' ? 200 : 1)}"}`,
     );
     plan(driver, { kind: 'jobHistories', writes: [{ ...write, entries: [run] }] });
     const next = { ...write, from: 1, suspends: true };
-    if (id === 'done')
+    if (id === 'returned')
       plan(driver, {
         ...ackCommand([{ ...message!, partition }], { group: 'g', hashKey: driver.hashKey }),
         reports: [{ result: '1' }],
@@ -163,15 +163,30 @@ export function fillHistories(driver: EngineDriver): void {
         ...jobsCommand([{ id: 'called', queue: 'children' }], driver.mintId()),
         calls: { ...next, entries: [entryOf('call', '{"kind":"call","name":"b"}')] },
       });
-    else if (id !== 'running') {
+    else if (id !== 'stepping') {
       const sleep = entryOf('step', '{"kind":"sleep","name":"b","delayMs":60000}', 60_000);
       plan(driver, { kind: 'jobHistories', writes: [{ ...next, entries: [sleep] }] });
     }
   }
   const json = Buffer.from('{"kind":"event","event":"e"}');
-  plan(driver, { kind: 'jobEvent', id: 'running', json, eventId: 'once' });
+  plan(driver, { kind: 'jobEvent', id: 'stepping', json, eventId: 'once' });
   plan(driver, { kind: 'changeJob', id: 'cancelling', action: 'cancel' });
   driver.wait(3);
   while (driver.engine.nextDeadlineUs() <= driver.nowUs)
     driver.cycle(() => driver.engine.planDue());
+}
+
+/** Submits, starts and completes plain jobs in one partition and in two, with and without results. */
+export function fillRanges(driver: EngineDriver): void {
+  const at = { queue: 'ranges', group: 'g' };
+  const items = ['a', 'a', 'a', 'b', 'b', 'b'].map((partition) => ({ ...at, partition }));
+  plan(driver, jobsCommand(items, driver.mintId(items.length)));
+  const { messages } = driver.pop({ ...at, partition: 'a', batch: 3 });
+  const acks = messages.map((it) => ({ ...it, partition: it.partitionNumber }));
+  plan(driver, {
+    ...ackCommand(acks, { ...at, hashKey: driver.hashKey }),
+    reports: [{ result: '1' }, { result: JSON.stringify('x'.repeat(100)) }, null],
+  });
+  driver.pop({ ...at, partition: 'b', batch: 1, autoAck: true });
+  driver.pop({ ...at, partition: 'b', batch: 1 });
 }
