@@ -267,7 +267,7 @@ class Run {
         this.#driver.nowUs + WAIT_US.overtakenMin,
         job?.poppedUs + WAIT_US.lease,
       );
-      if (job) Object.assign(job, { acked: it, resultDueUs });
+      if (job) Object.assign(job, { resultDueUs });
     }
     const job = this.#settled(message, 'completed');
     if (job === undefined) return;
@@ -275,12 +275,11 @@ class Run {
     if (report.resultFollows)
       Object.assign(job, {
         state: 'running',
-        acked: message,
         resultDueUs: this.#driver.nowUs + WAIT_US.announced,
       });
   }
 
-  /** Sends a result under any delivery so far. Only one that is still held, or whose job may still get a result, counts. */
+  /** Sends a result under any delivery so far. Only one that is still held, or that was acked, counts. */
   complete(): void {
     const message = this.#delivered.at(-this.#dice.between(1, 6));
     const job = this.#jobs.get(message?.data);
@@ -404,6 +403,7 @@ class Run {
     const job = this.#jobs.get(message.data);
     if (job.state !== 'running') return undefined;
     job.state = { completed: 'completed', dlq: 'failed' }[status] ?? 'waiting';
+    if (status === 'completed') job.acked = message;
     if (status === 'retry') job.attempts -= 1;
     return job;
   }

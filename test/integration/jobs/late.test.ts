@@ -39,20 +39,40 @@ test.each(['ordered', 'pop'])('a job that nobody holds cannot be completed: %s',
   expect((await post('/jobs/a/complete', { leaseId, result: 1 })).state).toBe('completed');
 });
 
-test.each(['ordered', 'pop'])('an ack without a result is final: %s', async (mode) => {
-  const { submit, pop, ack, post, job } = await start({}, mode);
-  await submit({ id: 'a' });
-  const [message] = await pop();
-  await ack(message);
-  expect(await job('a')).toMatchObject({ state: 'completed' });
+test.each(['ordered', 'pop'])(
+  'an ack without a result ends the waits, and a later result is kept: %s',
+  async (mode) => {
+    const { submit, pop, ack, post, job } = await start({}, mode);
+    await submit({ id: 'a' });
+    const [message] = await pop();
+    await ack(message);
+    const { state, waitingFor } = await job('a');
+    expect([state, waitingFor]).toEqual(['completed', undefined]);
+    await post('/jobs/a/complete', { leaseId: message.leaseId, result: 1 });
+    expect((await job('a')).result).toBe(1);
+  },
+);
+
+test('an overtaken job that has announced a result can take that back', async () => {
+  const { submit, pop, ack, job } = await start();
+  await submit({ id: 'a' }, { id: 'b' });
+  const [a, b] = await pop();
+  await ack(b);
+  await ack(a, { resultFollows: true });
+  expect(await job('a')).toMatchObject({ state: 'completed', waitingFor: 'result' });
+  await ack(a, { resultFollows: false });
   expect((await job('a')).waitingFor).toBeUndefined();
-  const { leaseId } = message;
-  expect(await post('/jobs/a/complete', { leaseId, result: 1 })).toMatchObject({
-    code: 'job_ended',
-    error: expect.stringContaining('resultFollows'),
-  });
-  expect((await post('/jobs/a/complete', { leaseId })).state).toBe('completed');
-  expect((await job('a')).result).toBeUndefined();
+});
+
+test('a forced cancellation keeps that the deadline has passed', async () => {
+  const { submit, pop, post, job, clock } = await start();
+  await post('/configure', { queue: 'q', options: { durableSteps: true, jobDeadlineSeconds: 2 } });
+  await submit({ id: 'a' });
+  await pop();
+  await clock.advance(3000);
+  expect(await job('a')).toMatchObject({ state: 'running', cancelRequested: true });
+  await post('/jobs/a/cancel?force=true');
+  expect(await job('a')).toMatchObject({ state: 'cancelled', deadlinePassed: true });
 });
 
 test.each(['q', 'other'])(

@@ -320,7 +320,7 @@ export class PlanContext {
     this.#write(effect);
   }
 
-  /** The same for an effect that may pass jobs. The caller must tell them, as `messaging/groups/moves.ts` does. */
+  /** Writes and applies an effect that may pass jobs. The caller must tell them, as `messaging/groups/moves.ts` does. */
   emitMove(effect: MoveEffect): void {
     this.#write(effect);
   }

@@ -39,11 +39,6 @@ const refused = (code: Refused['code'], message: string): Refused => ({
 const NO_ROOM =
   "the state's memory budget or the tenant's quota still has no room for this result: free some, or send a shorter one";
 
-const TOO_LATE = refused(
-  'job_ended',
-  'the job was completed without a result, and its waits have gone on: send the result with the ack, or ack with "resultFollows": true',
-);
-
 /** The refusal of a worker that does not hold its job. */
 export const NOT_HELD = refused(
   'job_not_held',
@@ -82,8 +77,6 @@ export function planChangeJob(
     if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);
     return { kind: 'changeJob', state: ended.state, cancelling: isCancelling(ended) || undefined };
   }
-  const isFinal = job.state === 'completed' && job.result === undefined && !lacksResult(job);
-  if (action === 'complete' && isFinal && command.result !== undefined) return TOO_LATE;
   if (!isOpenState(job.state) && !(action === 'complete' ? lacksResult(job) : awaitsResult(job)))
     return { kind: 'changeJob', state: job.state };
   const holder = holderOf(scope, command, job);
@@ -104,9 +97,7 @@ export function planChangeJob(
     if (event.error !== undefined && isResultLost(job) && command.result !== undefined)
       return refused('state_full', NO_ROOM);
     if (holder !== 0)
-      event = event.error
-        ? { ...event, unsettledBy: holder, acker: markOf(command) }
-        : { ...event, unsettledBy: holder, isBare: false };
+      event = { ...event, unsettledBy: holder, acker: event.result ? job.acker : markOf(command) };
   }
   const changed = raise(context, job, event);
   if (isCancelledJob(changed)) withholdJob(context, changed);

@@ -11,7 +11,7 @@ export function decodeRun(bytes: Uint8Array): JobRun {
   const [group, partition, offset] = [reader.varint(), reader.varint(), reader.varint()];
   if (reader.remaining === 0) return { group, partition, offset, completion: undefined };
   const result = readData(reader);
-  const completion = { isBare: !result, acker: result ? 0 : reader.varint(), result };
+  const completion = { acker: result ? 0 : reader.varint(), result };
   return { group, partition, offset, completion };
 }
 

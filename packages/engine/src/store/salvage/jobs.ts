@@ -11,7 +11,6 @@ import { encodeChange } from '../../features/jobs/records/delta.ts';
 import { DATA_SIDES, SIDE, lastNumber, sideKey } from '../../features/jobs/records/keys.ts';
 import {
   DATA_FIELDS,
-  JOB_FLAG,
   hasMessageRow,
   isOpenState,
   isSuspended,
@@ -54,7 +53,7 @@ export function* lostJobData(survey: Survey): Generator<Effect> {
     if (fields.includes('result') && job.state === 'completed')
       job = {
         ...job,
-        flags: job.flags | JOB_FLAG.BARE,
+        flags: flagsWithPhase(job),
         error: lossOf('result'),
       };
     if (lostHistory) job = { ...job, history: undefined };

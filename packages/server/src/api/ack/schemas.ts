@@ -35,7 +35,7 @@ export const AckItem = z.object({
     .boolean()
     .nullish()
     .describe(
-      'The job stays `running` for up to a minute, until its worker completes it. Without it, the ack is final.',
+      'The job stays `running` for up to a minute, until its worker completes it. Without it, the waits for the job end at once.',
     ),
   receipt: z
     .string()

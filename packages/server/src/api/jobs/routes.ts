@@ -397,10 +397,10 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       200: returns(
         schemas.ChangedJob,
         { state: 'completed' },
-        'A job that has ended stays as it is, except that a completed one gets a missing result, unless its own ack has completed it without announcing one.',
+        'A job that has ended stays as it is, except that a completed one gets a missing result.',
       ),
     },
-    errors: [...REPORT_ERRORS, 'job_ended'],
+    errors: REPORT_ERRORS,
     bodyBudget: 'ackBudget',
     handle: (call) => report(call, 'complete'),
   }),

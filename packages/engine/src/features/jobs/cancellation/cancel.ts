@@ -23,7 +23,7 @@ import { unblockGroup, withholdJob } from './unblock.ts';
 export function requestCancellation(
   context: PlanContext,
   job: Job,
-  cause: CancelCause,
+  cause: CancelCause | 'force',
   error?: Uint8Array,
 ): Job {
   const { state } = context;
@@ -31,12 +31,7 @@ export function requestCancellation(
   const mayHaveBegun = job.step === 0 && group?.queue.base.options.durableSteps === true;
   const reachesCode = (isDurable(job) || mayHaveBegun) && job.phase !== 'acked';
   if (!reachesCode || cause === 'force') {
-    const event = {
-      kind: 'cancelled',
-      cause: cause === 'request' ? undefined : cause,
-      error,
-    } as const;
-    const cancelled = raise(context, job, event);
+    const cancelled = raise(context, job, { kind: 'cancelled', cause, error });
     withholdJob(context, cancelled);
     return cancelled;
   }

@@ -14,7 +14,6 @@ import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { descendantsCancellation, emitSide, setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { cancelCauseOf } from '../records/phase.ts';
 
 /** A child with more links than this counts as needed. */
 const LINKS_SEARCHED_MAX = 10_000;
@@ -34,7 +33,7 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   const child = new CatchUp(context).of(jobs.get(serial)!);
   if (isNeeded(state, child) || isSpared(jobs, child)) return;
   const parent = jobs.get(child.parent);
-  const cause = parent && cancelCauseOf(parent) === 'force' ? 'force' : 'request';
+  const cause = parent && hasFlag(parent, JOB_FLAG.FORCED) ? 'force' : 'request';
   if (isOpenState(child.state))
     requestCancellation(context, child, cause, plainError('its parent has ended'));
   else giveUp(context, child);

@@ -22,7 +22,7 @@ import { completeJob, lacksResult } from '../lifecycle/reports.ts';
 import { jobAt, placeAt } from '../places.ts';
 import { completePlainJob } from '../plain/plain-jobs.ts';
 import type { Job } from '../records/record.ts';
-import { isJobFor, isOpenState, isWithheld, leaseMark } from '../records/record.ts';
+import { awaitsResult, isJobFor, isOpenState, isWithheld, leaseMark } from '../records/record.ts';
 import { fitError, fitProgress } from '../records/room.ts';
 import { Jobs } from '../records/state.ts';
 import { sweepJobs } from '../sweep.ts';
@@ -49,8 +49,8 @@ export function settleBatch<T extends CursorMove>(
   const acker = heldTo > 0 ? leaseMark(cursors.leaseId(cursorRow)) : undefined;
   const leaseEndUs = heldTo && cursors.deliveries.leaseExpiresUs.get(cursorRow);
   // An ack of whole leases has no items, so it overtakes nothing.
-  const hasItems = 'kind' in command;
-  const resultDueUs = hasItems ? Math.max(state.nowUs + OVERTAKEN_US_MIN, leaseEndUs) : undefined;
+  const resultDueUs =
+    'kind' in command ? Math.max(state.nowUs + OVERTAKEN_US_MIN, leaseEndUs) : undefined;
   const errors = publicErrors(state, at, command.errors, marks);
   // Failures come first, because a dead letter ends its job.
   marks.items.forEach((item, i) => {
@@ -61,11 +61,10 @@ export function settleBatch<T extends CursorMove>(
   if (result.delayedOffset !== undefined && at.group.queue.jobCount > 0)
     noteRetryDelay(context, at, result.delayedOffset, cursors.backoffUntilUs(cursorRow));
   const next = cursors.next.get(cursorRow);
-  const named = { acker, isFinal: hasItems };
   marks.items.forEach((item, i) => {
     const offset = marks.offsets[i]!;
     if (isCompleted(item) && offset >= from && offset < next)
-      complete(context, at, offset, command.reports?.[item], named);
+      complete(context, at, offset, command.reports?.[item], { acker });
   });
   sweep(context, at, [from, Math.min(heldFrom, next)], { cause: 'conflated' });
   sweep(context, at, [Math.max(from, heldFrom), Math.min(next, heldTo || next)], {
@@ -89,7 +88,6 @@ export function completeLease(context: PlanContext, cursorRow: number, named?: N
   const [from, toExclusive] = leasedRange(state, at.group, cursorRow);
   const acked = {
     acker: leaseMark(state.cursors.leaseId(cursorRow)),
-    isFinal: named !== undefined,
   };
   for (let offset = from; named?.reports && offset < toExclusive; offset += 1) {
     const report = named.reports[named.first + offset - from];
@@ -112,7 +110,7 @@ export function settleHandout(
   const [status, report] = [command.statuses[item]!, command.reports?.[item]];
   const errors =
     command.errors && publicErrors(state, at, command.errors, { items: [item], offsets: [offset] });
-  const acked = { acker: handouts.attempt.get(row) || undefined, isFinal: true };
+  const acked = { acker: handouts.attempt.get(row) || undefined };
   if (status === ACK_STATUS.COMPLETED && completePlain(context, at, offset, report, acked))
     return { status, errors };
   const job = jobAt(state, at, offset);
@@ -148,12 +146,12 @@ export function followLateAck(
   }
   const job = report?.id === undefined ? placed : jobs.find(scope.tenant, report.id);
   if (job === undefined || !lacksResult(job) || !isJobFor(job, command.group)) return undefined;
-  const isNews = report?.result !== undefined || job.phase === 'overtaken';
+  const isNews = report?.result !== undefined || awaitsResult(job);
   if (
     isNews &&
     job.places.some((it) => it.partition === partition && it.offset === (offset ?? it.offset))
   )
-    completeJob(context, job, report, { isFinal: true });
+    completeJob(context, job, report);
   return undefined;
 }
 

@@ -47,10 +47,9 @@ export type JobEvent = Events<{
   /** That ack has come, and reports a failure. */
   withdrawn: unknown;
   resultOverdue: unknown;
-  /** An `error` says why the result was not stored. With `isBare` one may still be added. `unsettledBy` is the group that has yet to ack the message. */
+  /** An `error` says why the result was not stored. `unsettledBy` is the group that has yet to ack the message. */
   completed: {
     result: Data;
-    isBare: boolean;
     error: Data;
     progress: Data;
     acker: number | undefined;
@@ -58,7 +57,7 @@ export type JobEvent = Events<{
   };
   /** `letter` is the number of its dead letter, or 0. */
   failed: { error: Data; letter: number };
-  cancelled: { cause?: CancelCause | undefined; error?: Data };
+  cancelled: { cause?: CancelCause | 'force'; error?: Data };
   /** Its message is gone, or no group will get it. */
   ended: { state: JobState; cause: string };
   /** A job that has failed with a dependency waits again. */

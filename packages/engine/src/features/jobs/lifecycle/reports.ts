@@ -2,7 +2,7 @@
 
 import type { JobReport } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { JOB_FLAG, hasFlag, isCancelling } from '../records/record.ts';
+import { isCancelling } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { fitProgress, fitResult } from '../records/room.ts';
 import type { JobEvent } from './events.ts';
@@ -11,15 +11,13 @@ import { raise } from './raise.ts';
 /** The delivery that an ack has settled. */
 export interface Acked {
   readonly acker?: number | undefined;
-  /** Whether the ack names the job's message. Then a result comes with it, is announced, or never comes. */
-  readonly isFinal?: boolean;
   /** Only if the ack names a later message: until when the job's own may follow. The name is stored in sweeps. */
   readonly resultDueUs?: number | undefined;
 }
 
 /** Whether a job is completed, and may still get its result. */
 export function lacksResult(job: Job): boolean {
-  return job.state === 'completed' && hasFlag(job, JOB_FLAG.BARE);
+  return job.state === 'completed' && job.result === undefined;
 }
 
 /** Completes a job by its ack, unless its result may still come. */
@@ -48,6 +46,5 @@ export function eventOfSuccess(
     if (acked?.resultDueUs !== undefined)
       return { kind: 'overtaken', acker, untilUs: acked.resultDueUs };
   }
-  const isBare = result === undefined && (error !== undefined || acked?.isFinal !== true);
-  return { kind: 'completed', result, isBare, error, progress, acker };
+  return { kind: 'completed', result, error, progress, acker };
 }

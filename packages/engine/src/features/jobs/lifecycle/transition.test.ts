@@ -23,7 +23,7 @@ const EVENTS = {
   overtaken: { untilUs: 1 },
   withdrawn: {},
   resultOverdue: {},
-  completed: { isBare: true },
+  completed: {},
   failed: { letter: 1 },
   cancelled: {},
   ended: { state: 'removed', cause: 'skipped' },

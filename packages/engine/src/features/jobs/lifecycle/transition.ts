@@ -48,7 +48,7 @@ const SOURCES: Readonly<Record<JobEvent['kind'], readonly Source[]>> = {
   suspended: ['queued', 'running'],
   notified: OPEN,
   cancelRequested: OPEN,
-  acked: [...DELIVERED, 'overtaken'],
+  acked: [...DELIVERED, 'overtaken', 'acked'],
   overtaken: DELIVERED,
   withdrawn: ['overtaken'],
   resultOverdue: ['acked', 'overtaken'],
@@ -136,14 +136,12 @@ function change(job: JobDraft, event: JobEvent, nowUs: number): void {
       job.progress = event.progress;
       job.error = undefined;
       // Clients have seen that an overtaken job is completed, and nothing may cancel it any more.
-      return enter(job, 'acked', job.phase === 'overtaken' ? 'completed' : 'running');
+      return enter(job, 'acked', job.state === 'completed' ? 'completed' : 'running');
     case 'overtaken':
       job.acker = event.acker;
       job.error = undefined;
-      job.flags |= JOB_FLAG.BARE;
       return enter(job, 'overtaken', 'completed');
     case 'withdrawn':
-      job.flags &= ~JOB_FLAG.BARE;
       job.acker = undefined;
       return enter(job, 'queued');
     case 'retried':
@@ -182,10 +180,8 @@ function finish(
   switch (event.kind) {
     case 'resultOverdue':
       if (job.phase === 'acked') job.error = plainError(RESULT_LOST);
-      job.flags |= JOB_FLAG.BARE;
       return enter(job, 'finished', 'completed');
     case 'completed':
-      job.flags = withFlag(job.flags, JOB_FLAG.BARE, event.isBare);
       job.result = event.result;
       job.error = event.error;
       job.progress = event.progress;
@@ -200,7 +196,8 @@ function finish(
       job.letter = event.letter;
       return enter(job, 'finished', 'failed');
     case 'cancelled':
-      if (event.cause !== undefined) job.flags = flagsWithCause(job.flags, event.cause);
+      if (event.cause === 'force') job.flags |= JOB_FLAG.FORCED;
+      if (event.cause === 'deadline') job.flags = flagsWithCause(job.flags, event.cause);
       job.error = cancelCauseOf(job) === 'deadline' ? plainError(OVERDUE) : event.error;
       return enter(job, 'finished', 'cancelled');
     case 'ended':

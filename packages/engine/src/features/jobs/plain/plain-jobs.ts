@@ -58,7 +58,6 @@ export function completePlainJob(
   if ((bytes?.length ?? 0) > SHORT_RESULT_BYTES && hasQuota(state, group.queue.tenant))
     return false;
   const completion = {
-    isBare: acked?.isFinal !== true,
     acker: acked?.acker ?? 0,
     result: bytes && storeData(context, place.serial, bytes),
   };

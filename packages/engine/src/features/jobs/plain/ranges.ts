@@ -56,7 +56,6 @@ export class RangeWriter {
       this.#begin(out, completion ? KIND.COMPLETED : KIND.STARTED);
       for (const it of [group, partition, offset]) out.varint(it);
       if (completion) out.varint(completion.acker);
-      if (completion) out.u8(Number(completion.isBare));
     }
     if (completion) writeData(out, completion.result);
   }
@@ -100,8 +99,7 @@ function follows(a: JobRun, b: JobRun): boolean {
     b.offset === a.offset + 1 &&
     b.partition === a.partition &&
     b.group === a.group &&
-    b.completion?.acker === a.completion?.acker &&
-    b.completion?.isBare === a.completion?.isBare
+    b.completion?.acker === a.completion?.acker
   );
 }
 
@@ -140,9 +138,9 @@ function readRuns(
   visit: (it: JobRun) => void,
 ): void {
   const [group, partition, from] = [reader.varint(), reader.varint(), reader.varint()];
-  const [acker, isBare] = isCompleted ? [reader.varint(), reader.u8() === 1] : [0, false];
+  const acker = isCompleted ? reader.varint() : 0;
   for (let offset = from; offset < from + count; offset += 1) {
-    const completion = isCompleted ? { isBare, acker, result: readData(reader) } : undefined;
+    const completion = isCompleted ? { acker, result: readData(reader) } : undefined;
     visit({ group, partition, offset, completion });
   }
 }

@@ -16,30 +16,31 @@ export const PHASES = [
 
 export type Phase = (typeof PHASES)[number];
 
-export type CancelCause = 'request' | 'deadline' | 'force';
+export type CancelCause = 'request' | 'deadline';
 
 interface Bits {
   readonly flags: number;
   readonly phase: Phase;
   readonly state: JobState;
+  readonly result: Uint8Array | undefined;
 }
 
 const BIT = {
+  /** Only release 0.7.0 reads it. */
+  NO_RESULT: 2,
   ACKED: 8,
   /** With the state `completed`, the job is not finished yet. */
   PENDING: 128,
   SUSPENDED: 2048,
   REQUESTED: 2 ** 27,
   DEADLINE: 2 ** 28,
-  FORCE: 2 ** 30,
 } as const;
 
-const PHASE_BITS = BIT.ACKED | BIT.PENDING | BIT.SUSPENDED;
+const PHASE_BITS = BIT.NO_RESULT | BIT.ACKED | BIT.PENDING | BIT.SUSPENDED;
 
 const CAUSE_BITS: Readonly<Record<CancelCause, number>> = {
   request: BIT.REQUESTED,
   deadline: BIT.REQUESTED | BIT.DEADLINE,
-  force: BIT.FORCE,
 };
 
 /** The phase that a record's bytes state. */
@@ -56,9 +57,10 @@ export function readPhase(
 }
 
 /** The flags of a record with the bits that {@link readPhase} needs. */
-export function flagsWithPhase({ flags, phase, state }: Bits): number {
+export function flagsWithPhase({ flags, phase, state, result }: Bits): number {
   return (
     (flags & ~PHASE_BITS) |
+    (state === 'completed' && result === undefined ? BIT.NO_RESULT : 0) |
     (phase === 'acked' ? BIT.ACKED : 0) |
     (state === 'completed' && phase !== 'finished' ? BIT.PENDING : 0) |
     (phase === 'suspended' ? BIT.SUSPENDED : 0)
@@ -68,9 +70,9 @@ export function flagsWithPhase({ flags, phase, state }: Bits): number {
 /** A job that was cancelled at once on request has no cause. */
 export function cancelCauseOf({ flags }: Bits): CancelCause | undefined {
   if (flags & BIT.DEADLINE) return 'deadline';
-  return flags & BIT.FORCE ? 'force' : flags & BIT.REQUESTED ? 'request' : undefined;
+  return flags & BIT.REQUESTED ? 'request' : undefined;
 }
 
 export function flagsWithCause(flags: number, cause: CancelCause): number {
-  return (flags & ~(CAUSE_BITS.deadline | CAUSE_BITS.force)) | CAUSE_BITS[cause];
+  return flags | CAUSE_BITS[cause];
 }

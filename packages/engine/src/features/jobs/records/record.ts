@@ -24,8 +24,6 @@ export function heldPlace(queue: number, serial: number): JobPlace {
 export const JOB_FLAG = {
   /** Its progress, result and error must be sealed. */
   SEALED: 1,
-  /** It was completed without a result, which its worker may still add. */
-  BARE: 2,
   DEPENDENT: 16,
   REPLAYED: 32,
   /** It is in its tenant's lists too, because the tenant has too many queues to merge theirs. */
@@ -48,6 +46,8 @@ export const JOB_FLAG = {
   CALLED: 2 ** 26,
   /** It has run steps after the one that it has failed with, so it must not be retried. */
   COMPENSATED: 2 ** 29,
+  /** It was cancelled by force, and so are its descendants. */
+  FORCED: 2 ** 30,
 } as const;
 
 /** Four bits of the flags are the job's priority. */
@@ -72,7 +72,7 @@ export const DATA_FIELDS = ['progress', 'result', 'error', 'extra'] as const;
 export interface Job {
   /** Unique in the cluster, and ascending in the order of submission. */
   readonly serial: number;
-  /** Only `transition()` changes these two. */
+  /** `transition()` changes these two. The folder's README names the exceptions. */
   readonly phase: Phase;
   readonly state: JobState;
   readonly flags: number;
@@ -338,7 +338,7 @@ export function awaitsResult({ phase }: Job): boolean {
 
 /** Whether its worker has acked it, and has then not sent its result in time. */
 export function isResultLost(job: Job): boolean {
-  return job.state === 'completed' && hasFlag(job, JOB_FLAG.BARE) && job.error !== undefined;
+  return job.state === 'completed' && job.result === undefined && job.error !== undefined;
 }
 
 /** A positive number that tells the leases of one message apart. */

@@ -10,9 +10,9 @@ import { PackedRows } from '../../../tables/packed-rows.ts';
 import { RowAllocator } from '../../../tables/row-allocator.ts';
 import { RowDeadlines } from '../../../tables/row-deadlines.ts';
 import { RowTable, homeOf } from '../../../tables/row-table.ts';
-import { JOB_FLAG, TEXT, encodeJob, hasText, isPlain, readJob, tenantText } from './record.ts';
+import { TEXT, encodeJob, hasText, isPlain, readJob, tenantText } from './record.ts';
 import type { Job, JobDraft } from './record.ts';
-import { PHASES } from './phase.ts';
+import { PHASES, flagsWithPhase } from './phase.ts';
 import type { Phase } from './phase.ts';
 
 /** The arena reuses no larger record. Such a record has a buffer of its own. */
@@ -36,9 +36,8 @@ export interface StoredJob {
   readonly deadlineUs: number;
 }
 
-/** What the completion of a plain job changes. The first two count only without a result. */
+/** What the completion of a plain job changes. `acker` counts only without a result. */
 export interface Completion {
-  readonly isBare: boolean;
   readonly acker: number;
   readonly result: Uint8Array | undefined;
 }
@@ -286,12 +285,16 @@ export class JobRows {
   }
 
   /** Completes a plain job. */
-  complete(row: number, { isBare, acker, result }: Completion, nowUs: number): void {
+  complete(row: number, { acker, result }: Completion, nowUs: number): void {
     const columns = this.#columns;
     this.#change(row, COMPLETED, nowUs);
     if (result !== undefined) columns.result.set(row, columns.arena.add(result, 0, result.length));
     else {
-      if (isBare) columns.flags.set(row, columns.flags.get(row) | JOB_FLAG.BARE);
+      const flags = columns.flags.get(row);
+      columns.flags.set(
+        row,
+        flagsWithPhase({ flags, phase: 'finished', state: 'completed', result }),
+      );
       columns.acker.set(row, acker);
     }
     this.#deadlines.set(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
