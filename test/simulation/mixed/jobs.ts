@@ -11,7 +11,7 @@ import {
   SIDE,
   splitSideKey,
 } from '@queen-ts/engine/testing';
-import type { Job, JobRun } from '@queen-ts/engine/testing';
+import type { Job, JobRun, JobSteps } from '@queen-ts/engine/testing';
 import { EFFECT, jobIdIn } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { CALLS, FOLLOWED_KEY, MixedCalls } from './calls.ts';
@@ -222,9 +222,11 @@ export class MixedJobs {
       // The jobs of other tenants have no record here.
       if (old ?? job) this.#changed((old ?? job)!.serial, job, nowUs);
     } else if (effect.kind === 'jobRanges')
-      readRanges(effect.bytes, (it) =>
-        'job' in it ? this.#changed(it.job.serial, it.job, nowUs) : this.#ran(it, nowUs),
-      );
+      readRanges(effect.bytes, (it) => {
+        if ('job' in it) this.#changed(it.job.serial, it.job, nowUs);
+        else if ('entries' in it) this.#stepped(it, nowUs);
+        else this.#ran(it, nowUs);
+      });
     else if (effect.kind === 'jobPage')
       this.#scene.host.count(effect.taken.length > 0 ? 'jobArchived' : 'jobPageChanged');
   }
@@ -246,6 +248,19 @@ export class MixedJobs {
         };
     this.#scene.host.count('jobRun');
     this.#changed(old.serial, { ...old, ...change, updatedUs: nowUs }, nowUs);
+  }
+
+  #stepped({ serial, entries, ...counts }: JobSteps, nowUs: number): void {
+    const old = this.#records.get(serial);
+    if (old === undefined) return;
+    const history = {
+      ...old.history!,
+      ...counts,
+      bytes: old.history!.bytes + entries.length,
+      tail: Buffer.concat([old.history!.tail, entries]),
+    };
+    this.#scene.host.count('jobStepsAppended');
+    this.#changed(serial, { ...old, history, updatedUs: nowUs }, nowUs);
   }
 
   #changed(serial: number, job: Job | undefined, nowUs: number): void {

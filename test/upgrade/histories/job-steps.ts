@@ -2,7 +2,7 @@
 
 import { ackCommand, jobsCommand } from '@queen-ts/engine/testing';
 import type { EngineDriver } from '@queen-ts/engine/testing';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, jobIdIn } from '@queen-ts/protocol';
 import { plan } from './feature-steps.ts';
 
 export function fillJobs(driver: EngineDriver): void {
@@ -176,7 +176,7 @@ export function fillHistories(driver: EngineDriver): void {
     driver.cycle(() => driver.engine.planDue());
 }
 
-/** Submits, starts and completes plain jobs in one partition and in two, with and without results. */
+/** Submits, starts and completes plain jobs in one partition and in two, with and without results. One job takes two steps. */
 export function fillRanges(driver: EngineDriver): void {
   const at = { queue: 'ranges', group: 'g' };
   const items = ['a', 'a', 'a', 'b', 'b', 'b'].map((partition) => ({ ...at, partition }));
@@ -188,5 +188,12 @@ export function fillRanges(driver: EngineDriver): void {
     reports: [{ result: '1' }, { result: JSON.stringify('x'.repeat(100)) }, null],
   });
   driver.pop({ ...at, partition: 'b', batch: 1, autoAck: true });
-  driver.pop({ ...at, partition: 'b', batch: 1 });
+  const [{ id, lease: leaseId }] = driver.pop({ ...at, partition: 'b', batch: 1 }).messages;
+  for (const from of [0, 1]) {
+    const entries = [{ kind: 'step', json: Buffer.from(`{"kind":"run","name":"${from}"}`) }];
+    plan(driver, {
+      kind: 'jobHistories',
+      writes: [{ id: jobIdIn(id), leaseId, from, entries, suspends: false }],
+    });
+  }
 }

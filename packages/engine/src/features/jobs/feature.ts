@@ -10,7 +10,7 @@ import type { State } from '../../state/state.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { decodePage } from './archive/page.ts';
 import { ARCHIVE_PASSES } from './archive/pass.ts';
-import { applyRanges, applyRun } from './plain/plain-jobs.ts';
+import { applyRanges, applyRun } from './ranges/plain-jobs.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { planRetryJob } from './dependencies/repair.ts';

@@ -10,7 +10,7 @@ import type { Row } from '../../tables/page.ts';
 import { amend, endJob, raise } from './lifecycle/raise.ts';
 import { completeJob } from './lifecycle/reports.ts';
 import type { Acked } from './lifecycle/reports.ts';
-import { completePlainJob } from './plain/plain-jobs.ts';
+import { completePlainJob } from './ranges/plain-jobs.ts';
 import { BEYOND, SIDE, lastNumber, sideKey } from './records/keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
 import type { Job, JobPlace } from './records/record.ts';

@@ -1,7 +1,7 @@
 // Reads the effect `jobRun` of release 0.7.0, which starts or completes one plain job.
 
 import { ByteReader } from '@queen-ts/base';
-import type { JobRun } from '../../features/jobs/plain/ranges.ts';
+import type { JobRun } from '../../features/jobs/ranges/codec.ts';
 import { readData } from '../../features/jobs/records/record.ts';
 import type { State } from '../../state/state.ts';
 

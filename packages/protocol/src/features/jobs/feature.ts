@@ -184,7 +184,7 @@ export const JOBS = {
     bytesRecord('jobChange', 1),
     // The start or the completion of one plain job. Only release 0.7.0 writes it.
     bytesRecord('jobRun', 2),
-    // From cluster version 9: plain jobs that are submitted, started or completed.
+    // From cluster version 9: plain jobs that are submitted, started or completed, and steps of running jobs.
     bytesRecord('jobRanges', 3),
     // Data in this entry's payload. It is kept while a row of that job, or that page, has its address.
     storedRecord(

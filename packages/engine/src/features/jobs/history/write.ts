@@ -17,6 +17,7 @@ import { WORK } from '../../../state/work.ts';
 import { cutEpochOf } from '../../site/generations.ts';
 import { NOT_HELD, jobToChange, markOf } from '../change.ts';
 import { raise } from '../lifecycle/raise.ts';
+import { appendSteps } from '../ranges/steps.ts';
 import { deliveryOf, giveBack } from '../suspension/delivery.ts';
 import type { Delivery } from '../suspension/delivery.ts';
 import { retainedRow } from '../places.ts';
@@ -143,13 +144,9 @@ export function storeWrite(
       wakeMs: suspends ? (wakeMs < Infinity ? wakeMs : 0) : old.wakeMs,
     },
   };
-  raise(
-    context,
-    job,
-    suspends
-      ? { kind: 'suspended', ...written, acker: markOf(write) }
-      : { kind: 'stepped', ...written },
-  );
+  if (suspends) raise(context, job, { kind: 'suspended', ...written, acker: markOf(write) });
+  else if (!appendSteps(context, job, written))
+    raise(context, job, { kind: 'stepped', ...written });
   if (suspends) giveBack(context, admitted);
   else if (job.attempts > 1 && stepsIn(entries) > 0)
     forgetExpiries(context, { group, row: retainedRow(context.state, place) }, place.offset);

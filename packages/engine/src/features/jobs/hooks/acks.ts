@@ -20,7 +20,7 @@ import { amend, raise } from '../lifecycle/raise.ts';
 import type { Acked } from '../lifecycle/reports.ts';
 import { completeJob, lacksResult } from '../lifecycle/reports.ts';
 import { jobAt, placeAt } from '../places.ts';
-import { completePlainJob } from '../plain/plain-jobs.ts';
+import { completePlainJob } from '../ranges/plain-jobs.ts';
 import type { Job } from '../records/record.ts';
 import { awaitsResult, isJobFor, isOpenState, isWithheld, leaseMark } from '../records/record.ts';
 import { fitError, fitProgress } from '../records/room.ts';

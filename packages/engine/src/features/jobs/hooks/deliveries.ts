@@ -9,7 +9,7 @@ import { linkToCopy } from '../copies.ts';
 import { raise } from '../lifecycle/raise.ts';
 import { completeJob } from '../lifecycle/reports.ts';
 import { eachJobIn, placeAt } from '../places.ts';
-import { completePlainJob, startPlainJob } from '../plain/plain-jobs.ts';
+import { completePlainJob, startPlainJob } from '../ranges/plain-jobs.ts';
 import type { Placed } from '../records/place-index.ts';
 import { concernsGroup, isWithheld } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';

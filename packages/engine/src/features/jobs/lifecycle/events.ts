@@ -11,7 +11,7 @@ type Data = Uint8Array | undefined;
 export type Reopening = Pick<Job, 'endByUs' | 'history'>;
 
 /** The history after a worker's write. The first write binds the job to the group that runs it. */
-interface Written {
+export interface Written {
   readonly history: History;
   readonly group: string;
   /** Whether the job has run steps after the one that it fails with. */

@@ -1,7 +1,8 @@
 // The jobs in memory, each a row of typed columns. A row points to the bytes of its record as it was last written. The
-// start and the completion of a plain job change only columns, which then override those bytes.
+// start and the completion of a plain job change only columns, which then override those bytes. A step also replaces
+// their end, which is the history.
 
-import { ByteReader, cloneBytes } from '@queen-ts/base';
+import { ByteReader, ByteWriter, cloneBytes } from '@queen-ts/base';
 import { JOB_STATES } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol';
 import { ByteArena } from '../../../tables/byte-arena.ts';
@@ -10,6 +11,8 @@ import { PackedRows } from '../../../tables/packed-rows.ts';
 import { RowAllocator } from '../../../tables/row-allocator.ts';
 import { RowDeadlines } from '../../../tables/row-deadlines.ts';
 import { RowTable, homeOf } from '../../../tables/row-table.ts';
+import type { History } from '../history/history.ts';
+import { writeHistory } from '../history/history.ts';
 import { TEXT, encodeJob, hasText, isPlain, readJob, tenantText } from './record.ts';
 import type { Job, JobDraft } from './record.ts';
 import { PHASES, flagsWithPhase } from './phase.ts';
@@ -28,6 +31,9 @@ const [RUNNING, COMPLETED] = [headOf('running', 'running'), headOf('finished', '
 
 /** How many decoded records are kept. A power of two. */
 const DECODED_MAX = 1024;
+
+/** Applying is synchronous, so all engines of a thread can share this. */
+const SPLICED = new ByteWriter({ capacity: 1024 });
 
 /** The bytes of a record, with the deadline of its row. */
 export interface StoredJob {
@@ -242,11 +248,8 @@ export class JobRows {
   /** @param record the encoded `job`. It is copied. */
   write(row: number, job: Job, record: Uint8Array, deadlineUs: number): void {
     const columns = this.#columns;
-    const { rows, arena } = columns;
-    const isLarge = record.length > ARENA_BYTES_MAX;
-    this.#release(row);
-    if (isLarge) columns.large.set(row, new Uint8Array(record));
-    this.recordBytes += record.length;
+    const { rows } = columns;
+    this.#setRecord(row, record);
     const chunk = rows.chunkToWrite(row);
     const start = rows.startOf(row);
     const head =
@@ -254,7 +257,6 @@ export class JobRows {
       (isPlain(job) ? HEAD.PLAIN : 0) |
       (job.group === undefined ? 0 : HEAD.HAS_GROUP);
     columns.head.put(chunk, start, head);
-    columns.record.put(chunk, start, isLarge ? OUTSIDE_ARENA : arena.add(record, 0, record.length));
     columns.flags.put(chunk, start, job.flags);
     columns.attempts.put(chunk, start, job.attempts);
     columns.keepSeconds.put(chunk, start, job.keepSeconds);
@@ -300,6 +302,23 @@ export class JobRows {
     this.#deadlines.set(row, nowUs + columns.keepSeconds.get(row) * 1_000_000);
   }
 
+  /** Replaces the history of a running job that has one. */
+  replaceHistory(row: number, history: History, nowUs: number): void {
+    const job: JobDraft = { ...this.get(row) };
+    const record = this.#columns.bytesOf(row);
+    SPLICED.clear();
+    writeHistory(SPLICED, job.history!);
+    const kept = record.length - SPLICED.length;
+    SPLICED.clear();
+    SPLICED.raw(record.subarray(0, kept));
+    writeHistory(SPLICED, history);
+    this.#setRecord(row, SPLICED.written());
+    this.#change(row, RUNNING, nowUs);
+    job.history = history;
+    job.updatedUs = nowUs;
+    this.#decoded[row & (DECODED_MAX - 1)] = job;
+  }
+
   /** A copy without the free rows, whose memory these rows never return. */
   compacted(): JobRows {
     const copy = new JobRows();
@@ -332,6 +351,15 @@ export class JobRows {
     columns.head.set(row, head | HEAD.CHANGED | (columns.head.get(row) & HEAD.HAS_GROUP));
     columns.updatedUs.set(row, nowUs);
     this.#decoded[row & (DECODED_MAX - 1)] = undefined;
+  }
+
+  #setRecord(row: number, bytes: Uint8Array): void {
+    const { arena, large, record } = this.#columns;
+    const isLarge = bytes.length > ARENA_BYTES_MAX;
+    this.#release(row);
+    if (isLarge) large.set(row, new Uint8Array(bytes));
+    record.set(row, isLarge ? OUTSIDE_ARENA : arena.add(bytes, 0, bytes.length));
+    this.recordBytes += bytes.length;
   }
 
   /** Frees the bytes of a row, if it has any. */

@@ -15,6 +15,7 @@ import { KvState } from '../../kv/state.ts';
 import { SkippedPlaces } from '../cancellation/skipped-places.ts';
 import { JobArchive } from '../archive/state.ts';
 import { chunksOf, releasedSize } from '../history/history.ts';
+import type { History } from '../history/history.ts';
 import { rowsIn } from './checkpoint.ts';
 import { addressCount, addressOf, loggedBytes, sizeInLog } from './data.ts';
 import type { DataAddress } from './data.ts';
@@ -236,6 +237,19 @@ export class Jobs {
     }
     this.onChanged?.(serial, 0);
     if (completion !== undefined) this.onEnded?.(serial);
+  }
+
+  /** Gives a running job a history that has more entries in its tail. */
+  lengthenHistory(job: Job, history: History): void {
+    const bytes = history.tail.length - job.history!.tail.length;
+    const row = this.rows.rowOf(job.serial);
+    this.rows.replaceHistory(row, history, this.#state.nowUs);
+    this.largestBytes = Math.max(this.largestBytes, this.rows.sizeOf(row));
+    this.#budget.usedBytes += bytes;
+    this.unrefusedBytes += bytes;
+    this.lists.tallyOf(job)!.bytes += bytes;
+    addTo(this.bytesByTenant, job.tenant, bytes);
+    this.onChanged?.(job.serial, job.parent);
   }
 
   /** Returns the memory of a backlog that has been worked off. Row numbers change. */

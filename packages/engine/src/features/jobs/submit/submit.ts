@@ -16,7 +16,7 @@ import { amend } from '../lifecycle/raise.ts';
 import { storeJob } from '../lifecycle/store.ts';
 import type { Next } from '../lifecycle/transition.ts';
 import { transition } from '../lifecycle/transition.ts';
-import { submitPlainJob } from '../plain/plain-jobs.ts';
+import { submitPlainJob } from '../ranges/plain-jobs.ts';
 import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { keepLink, setSide } from '../records/side-rows.ts';
 import { endByUsOf } from './deadline.ts';

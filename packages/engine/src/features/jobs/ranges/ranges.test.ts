@@ -1,10 +1,13 @@
 // At cluster version 8 every record passes `transition()`, so that engine shows what the ranges must give.
 
 import { forAll } from '@queen-ts/base/testing/generators';
-import { EntryHeadReader } from '@queen-ts/protocol';
+import { encodeUtf8 } from '@queen-ts/base';
+import { EntryHeadReader, jobIdIn } from '@queen-ts/protocol';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ackCommand } from '../../../testing/commands.ts';
+import { restoredFrom } from '../../../testing/deliveries.ts';
+import { dump } from '../../../testing/dump.ts';
 import { EngineDriver } from '../../../testing/driver.ts';
 import { jobsCommand } from '../../../testing/jobs.ts';
 import { setMode, settleCommand } from '../../../testing/pop-mode.ts';
@@ -34,12 +37,36 @@ function start(isPopMode, version) {
         : ackCommand(items, { ...AT, hashKey: driver.hashKey });
       driver.plan({ ...command, reports: reports.slice(0, items.length) });
     },
+    step: (writes) => {
+      const { rows } = driver.engine.state.feature(Jobs);
+      const holders = held.flatMap(({ id, lease, receipt }) => {
+        const job = [...rows.jobs()].find((it) => it.id === jobIdIn(id));
+        const holder = receipt ? { receipt: Float64Array.from(receipt) } : { leaseId: lease };
+        return job ? { id: job.id, from: job.history?.length ?? 0, ...holder } : [];
+      });
+      const entryOf = ([kind, size]) => ({
+        kind,
+        json: encodeUtf8(JSON.stringify('x'.repeat(size))),
+      });
+      const sent = holders.map((it, i) => ({
+        ...it,
+        suspends: false,
+        entries: writes[i % writes.length].map(entryOf),
+      }));
+      driver.plan({ kind: 'jobHistories', writes: sent });
+    },
     records: () => {
       const { state } = driver.replica;
       const jobs = state.feature(Jobs);
-      // A start by range keeps the deadline, at which the leader only checks that the job still has a group.
+      // A start or a step by range keeps the deadline, at which the leader only checks that the job still has a group.
       const deadlineOf = (job) => job.phase !== 'running' && jobs.deadlineOf(job);
-      return [...jobs.rows.jobs()].map((it) => [withLoadedData(state, it), deadlineOf(it)]);
+      return [...jobs.rows.jobs()].map((it) => [
+        withLoadedData(state, it),
+        deadlineOf(it),
+        jobs.lists.tallyOf(it).bytes,
+        jobs.unrefusedBytes,
+        [...jobs.bytesByTenant],
+      ]);
     },
   };
 }
@@ -68,7 +95,12 @@ const alike = (item) =>
     fc.array(item, { minLength: 1 }),
     item.map((it) => [it, it, it]),
   );
+const ENTRY = fc.tuple(
+  fc.constantFrom('step', 'step', 'failure', 'final'),
+  fc.constantFrom(1, 20, 300),
+);
 const STEP = fc.oneof(
+  fc.tuple(fc.constant('step'), alike(fc.array(ENTRY, { minLength: 1, maxLength: 2 }))),
   fc.tuple(fc.constant('submit'), alike(ITEM)),
   fc.tuple(
     fc.constant('pop'),
@@ -87,6 +119,26 @@ test('ranges give the records that transitions give', async () => {
   });
 });
 
+const hundred = (make) => Array.from({ length: 100 }, (_, i) => make(i));
+
+function jobEffectsIn(entries) {
+  const kinds = [];
+  for (const { head } of entries)
+    for (let reader = new EntryHeadReader(head), it = reader.next(); it; it = reader.next())
+      kinds.push(`${it.kind}`);
+  return kinds.filter((it) => it.startsWith('job'));
+}
+
+test('the later steps of a hundred jobs take one effect, and survive a checkpoint', () => {
+  const { driver, submit, pop, step, records } = start(true, 9);
+  submit(hundred(() => ({})));
+  pop({ batch: 100 });
+  for (let i = 0; i < 3; i += 1) step([[['step', 20]]]);
+  expect(jobEffectsIn(driver.entries.slice(-1))).toEqual(['jobRanges']);
+  expect(records().map(([job]) => job.history.steps)).toEqual(hundred(() => 3));
+  expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
+});
+
 test.each([
   ['one partition', false, () => ({})],
   ['one partition in pop mode', true, () => ({})],
@@ -94,18 +146,9 @@ test.each([
   ['entities in pop mode', true, (i) => ({ partition: `p${i}` })],
 ])('the life of a hundred jobs in %s takes three effects', (_, isPopMode, itemOf) => {
   const { driver, submit, pop, ack, records } = start(isPopMode, 9);
-  const hundred = (make) => Array.from({ length: 100 }, (__, i) => make(i));
   submit(hundred(itemOf));
   pop({ batch: 100 });
   ack(hundred((i) => ({ result: `${i}` })));
-  const kinds = [];
-  for (const { head } of driver.entries)
-    for (let reader = new EntryHeadReader(head), it = reader.next(); it; it = reader.next())
-      kinds.push(`${it.kind}`);
   expect(records().map(([job]) => job.state)).toEqual(hundred(() => 'completed'));
-  expect(kinds.filter((it) => it.startsWith('job'))).toEqual([
-    'jobRanges',
-    'jobRanges',
-    'jobRanges',
-  ]);
+  expect(jobEffectsIn(driver.entries)).toEqual(['jobRanges', 'jobRanges', 'jobRanges']);
 });

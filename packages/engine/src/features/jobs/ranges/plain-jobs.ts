@@ -16,11 +16,9 @@ import { isPlain } from '../records/record.ts';
 import { SHORT_RESULT_BYTES } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
 import type { PlainRun } from '../records/state.ts';
-import type { JobRun, SubmittedJob } from './ranges.ts';
-import { RangeWriter, readRanges } from './ranges.ts';
-
-/** Planning is synchronous, so all engines of a thread can share this. */
-const RANGES = new RangeWriter();
+import type { JobRun, SubmittedJob } from './codec.ts';
+import { RANGES, readRanges } from './codec.ts';
+import { applySteps } from './steps.ts';
 
 /** Stores a new job if it is plain. */
 export function submitPlainJob(context: PlanContext, next: SubmittedJob): boolean {
@@ -90,9 +88,11 @@ function emitRun(context: PlanContext, run: PlainRun): void {
 
 /** Applies the effect `jobRanges`. */
 export function applyRanges(state: State, bytes: Uint8Array): void {
-  readRanges(bytes, (it) =>
-    'job' in it ? state.feature(Jobs).add(it.job, it.deadlineUs) : applyRun(state, it),
-  );
+  readRanges(bytes, (it) => {
+    if ('job' in it) state.feature(Jobs).add(it.job, it.deadlineUs);
+    else if ('entries' in it) applySteps(state, it);
+    else applyRun(state, it);
+  });
 }
 
 export function applyRun(

@@ -1,12 +1,14 @@
-// The bytes of the effect `jobRanges`: plain jobs that are submitted, started or completed (docs/internals/format/jobs.md).
+// The bytes of the effect `jobRanges`: plain jobs that are submitted, started or completed, and steps
+// (docs/internals/format/jobs.md).
 
 import { ByteReader, CodecError } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
+import type { History } from '../history/history.ts';
 import type { Job, JobDraft } from '../records/record.ts';
 import { decodeJob, encodeJob, readData, writeData } from '../records/record.ts';
 import type { Completion } from '../records/rows.ts';
 
-const KIND = { SUBMITTED: 0, STARTED: 1, COMPLETED: 2 } as const;
+const KIND = { SUBMITTED: 0, STARTED: 1, COMPLETED: 2, STEPPED: 3 } as const;
 const COUNT_MAX = 0xffff;
 
 /** A new plain job, and the deadline of its row. */
@@ -23,10 +25,18 @@ export interface JobRun {
   readonly completion: Completion | undefined;
 }
 
+/** More entries for the tail of a job's history, and the history's counts with them. */
+export interface JobSteps extends Pick<History, 'length' | 'steps' | 'written'> {
+  readonly serial: number;
+  readonly entries: Uint8Array;
+}
+
+type Item = SubmittedJob | JobRun | JobSteps;
+
 /** Adds jobs to an effect. Each joins the last range if it can. */
-export class RangeWriter {
+class RangeWriter {
   /** The last job, and where the count of its range is. */
-  #last: SubmittedJob | JobRun | undefined;
+  #last: Item | undefined;
   #countAt = 0;
 
   submitted(out: ByteWriter, next: SubmittedJob): void {
@@ -60,7 +70,16 @@ export class RangeWriter {
     if (completion) writeData(out, completion.result);
   }
 
-  #continued(out: ByteWriter): SubmittedJob | JobRun | undefined {
+  stepped(out: ByteWriter, next: JobSteps): void {
+    const last = this.#continued(out);
+    const { serial, length, steps, written, entries } = (this.#last = next);
+    if (last !== undefined && 'entries' in last) this.#count(out);
+    else this.#begin(out, KIND.STEPPED);
+    for (const it of [serial, length, steps, written, entries.length]) out.varint(it);
+    out.raw(entries);
+  }
+
+  #continued(out: ByteWriter): Item | undefined {
     return out.length > 0 && out.view.getUint16(this.#countAt, true) < COUNT_MAX
       ? this.#last
       : undefined;
@@ -76,6 +95,9 @@ export class RangeWriter {
     view.setUint16(this.#countAt, view.getUint16(this.#countAt, true) + 1, true);
   }
 }
+
+/** Planning is synchronous, so all engines of a thread can share this. */
+export const RANGES: RangeWriter = new RangeWriter();
 
 /** Whether two plain jobs of one submit differ only in their ids and places. */
 function isAlike(
@@ -104,11 +126,12 @@ function follows(a: JobRun, b: JobRun): boolean {
 }
 
 /** Visits the jobs of an effect in order. Throws CodecError on damage. */
-export function readRanges(bytes: Uint8Array, visit: (it: SubmittedJob | JobRun) => void): void {
+export function readRanges(bytes: Uint8Array, visit: (it: Item) => void): void {
   for (const reader = new ByteReader(bytes); reader.remaining > 0;) {
     const [kind, count] = [reader.u8(), reader.u16()];
-    if (kind > KIND.COMPLETED) throw new CodecError(`a range of jobs has the kind ${kind}`);
+    if (kind > KIND.STEPPED) throw new CodecError(`a range of jobs has the kind ${kind}`);
     if (kind === KIND.SUBMITTED) readSubmitted(reader, count, visit);
+    else if (kind === KIND.STEPPED) for (let i = 0; i < count; i += 1) visit(readSteps(reader));
     else readRuns(reader, count, kind === KIND.COMPLETED, visit);
   }
 }
@@ -143,4 +166,14 @@ function readRuns(
     const completion = isCompleted ? { acker, result: readData(reader) } : undefined;
     visit({ group, partition, offset, completion });
   }
+}
+
+function readSteps(reader: ByteReader): JobSteps {
+  const [serial, length, steps, written] = [
+    reader.varint(),
+    reader.varint(),
+    reader.varint(),
+    reader.varint(),
+  ];
+  return { serial, length, steps, written, entries: reader.raw(reader.varint()) };
 }
