@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomBelow, SeededRng } from '@queen-ts/base';
+import { caseCount } from '@queen-ts/base/testing';
 import { event, Queen, task } from '@queen-ts/client';
 import { expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
@@ -14,7 +15,9 @@ import { testSeed } from '../../support/seeds.ts';
 import { MemberCluster } from '../cluster/harness/member-cluster.ts';
 import { startProgram } from './program.ts';
 
-const [CUSTOMERS, ORDERS_EACH, CHATS, QUESTIONS_EACH, WORKERS] = [20, 15, 6, 8, 2];
+const [CUSTOMERS, CHATS, QUESTIONS_EACH, WORKERS] = [20, 6, 8, 2];
+/** With five, some of a customer's orders are still submitted only after an earlier one has ended. */
+const ORDERS_EACH = Math.max(5, caseCount(15));
 const END_DEADLINE_MS = 240_000;
 
 // The examples' contracts, as a service that only submits would write them.
@@ -55,13 +58,20 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
 
   // A call that fails has had its effect all the same.
   const calls: Call[] = [];
+  const unanswered = new Set<Call>();
   const provider = createServer((request, response) => {
     json(request).then(
       (body) => {
         const hasFailed = below(30) === 0;
         const mark = `<${calls.length}>`;
-        calls.push({ ...(body as Call), atMs: Date.now(), hasFailed, mark });
-        setTimeout(() => response.writeHead(hasFailed ? 503 : 200).end(mark), 20 + below(400));
+        const call = { ...(body as Call), atMs: Date.now(), hasFailed, mark };
+        calls.push(call);
+        unanswered.add(call);
+        const answer = () => {
+          unanswered.delete(call);
+          response.writeHead(hasFailed ? 503 : 200).end(mark);
+        };
+        setTimeout(answer, 20 + below(400));
       },
       () => response.destroy(), // its worker was killed
     );
@@ -165,6 +175,9 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
   const faults = Promise.all([
     again(2500, async () => {
       const slot = below(WORKERS);
+      const isCalling = () => unanswered.values().some(({ pid }) => pid === workers[slot]!.pid);
+      // At least one kill interrupts a step.
+      if (killedAtMs.size === 0) await eventually('a call of the worker', isCalling);
       workers[slot]!.kill('SIGKILL');
       await once(workers[slot]!, 'exit');
       killedAtMs.set(workers[slot]!.pid!, Date.now());
@@ -267,6 +280,7 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
       }
     }
   }
+  expect(Math.min(ends.completed, ends.refused, ends.cancelled, ends.refunded)).toBeGreaterThan(0);
   const kills = { workers: killedAtMs.size, leaders: leaderKills };
   const counts = { seed, kills, ends, calls: calls.length, keys: byKey.size, repeats };
   process.stdout.write(`${JSON.stringify(counts)}\n`);
