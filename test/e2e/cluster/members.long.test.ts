@@ -18,6 +18,9 @@ import {
 } from './harness/push-checks.ts';
 import { SteadyPushes } from './harness/steady-pushes.ts';
 
+/** Between pushes while a member starts. */
+const PAUSE_MS = 50;
+
 const disposables: { dispose(): Promise<void> }[] = [];
 
 afterEach(async () => {
@@ -47,10 +50,10 @@ describe('three members', () => {
   test('restart one after the other while clients go on', async () => {
     const cluster = await found();
     const clients = cluster.members.map((id) => cluster.member(id).client);
-    const pushes = new SteadyPushes(clients, 'q');
+    const pushes = new SteadyPushes(clients, 'q', PAUSE_MS);
     await untilStored(pushes, PUSH_COUNT_MIN);
     for (const id of cluster.members) {
-      expect(await cluster.terminate(id)).toBe(0);
+      expect(await pushes.atFullRate(() => cluster.terminate(id))).toBe(0);
       await untilStored(pushes, 5);
       await cluster.start(id);
       await cluster.healthy();
@@ -98,12 +101,12 @@ describe('a cluster', () => {
     const [one, two, three] = (await findPlaces(3)) as readonly [Place, Place, Place];
     const first = await start(one, [one]);
     await first.healthy();
-    const pushes = new SteadyPushes([first.client], 'q');
+    const pushes = new SteadyPushes([first.client], 'q', PAUSE_MS);
     await untilStored(pushes, PUSH_COUNT_MIN);
     const second = await start(two, [one, two], JOIN);
-    await new MembershipRoutes(first.client).join(second, two);
+    await pushes.atFullRate(() => new MembershipRoutes(first.client).join(second, two));
     const third = await start(three, [one, two, three], JOIN);
-    await new MembershipRoutes(second.client).join(third, three);
+    await pushes.atFullRate(() => new MembershipRoutes(second.client).join(third, three));
     await untilStored(pushes, PUSH_COUNT_MIN);
     await pushes.stop();
     report('growth from one to three', pushes);

@@ -1,6 +1,7 @@
 // Three members whose threads pass payloads through rings of 1 MiB. The load goes round them many times, so bytes that
 // are released too early show as wrong messages, and bytes that are never released show in a metric.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { killWorker } from './chaos/meddling-faults.ts';
@@ -8,6 +9,8 @@ import { MemberCluster } from './harness/member-cluster.ts';
 
 const RING_BYTES = 2 ** 20;
 const BATCH = 40;
+/** Between the rounds of a stream that has reached its goal, while the test waits for a fault to end or for other streams. */
+const PAUSE_MS = 300;
 const QUEUES = ['plain', 'secret'];
 let cluster: MemberCluster;
 
@@ -63,7 +66,7 @@ async function usedBytes(id, ring) {
 it('payloads stay intact through leader changes and kills, and their memory is released', async () => {
   await send(1, 'configure', { queue: 'secret', options: { encryptionEnabled: true } });
   const streams = cluster.members.flatMap((id) =>
-    QUEUES.map((queue) => ({ id, queue, partition: `${queue}${id}`, end: 0 })),
+    QUEUES.map((queue) => ({ id, queue, partition: `${queue}${id}`, end: 0, goal: 0 })),
   );
   const load = { isOver: false };
   const produce = async (stream) => {
@@ -77,7 +80,14 @@ it('payloads stay intact through leader changes and kills, and their memory is r
       }));
       expect((await send(id, 'push', { items })).map(({ offset }) => offset)).toEqual(offsets);
       await expectMessages(id, stream, 'live', [stream.end, stream.end + BATCH]);
+      if (stream.end >= stream.goal) await pause(PAUSE_MS);
     }
+  };
+  /** Has every stream run `rounds` more at its full rate, and resolves when all have run `awaited` of them. */
+  const hurry = (rounds, awaited = rounds) => {
+    const ends = streams.map(({ end }) => end + awaited * BATCH);
+    for (const stream of streams) stream.goal = stream.end + rounds * BATCH;
+    return eventually('more pushes', () => streams.every(({ end }, i) => end >= ends[i]));
   };
   const disturb = async () => {
     for (const fault of [
@@ -86,11 +96,10 @@ it('payloads stay intact through leader changes and kills, and their memory is r
       () => Promise.all(cluster.members.map((id) => killWorker(cluster.member(id)))),
       () => cluster.kill(3).then(() => cluster.start(3)),
     ]) {
+      await hurry(15, 2);
       await fault();
-      const goals = streams.map(({ end }) => end + 20 * BATCH);
-      await eventually('more than a ring of pushes', () =>
-        streams.every(({ end }, i) => end >= goals[i]),
-      );
+      // Together, this is more than a ring.
+      await hurry(20);
     }
   };
   await Promise.all([...streams.map(produce), disturb().finally(() => (load.isOver = true))]);

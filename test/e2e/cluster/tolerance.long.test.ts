@@ -13,18 +13,20 @@ import { expectExactly, storedAt, untilStored } from './harness/push-checks.ts';
 import { SteadyPushes } from './harness/steady-pushes.ts';
 
 const WAIT_MS = 90_000;
+/** Between pushes while members start and the test waits. */
+const PAUSE_MS = 200;
 
 async function start(environment = {}) {
   const cluster = await MemberCluster.found({
     size: 3,
     hasRelays: true,
-    environment: { QUEEN_HTTP_WORKERS: '2', ...environment },
+    environment: { QUEEN_HTTP_WORKERS: '1', ...environment },
   });
   const copies = await makeDataDir();
   const pushes = new SteadyPushes(
     cluster.members.map((id) => cluster.member(id).client),
     'load',
-    20,
+    PAUSE_MS,
   );
   onTestFinished(async () => {
     void pushes.stop().catch(() => {});
@@ -52,13 +54,13 @@ async function start(environment = {}) {
     /** A snapshot of a frozen process is what a power cut would leave. */
     copy: async (id) => {
       const member = cluster.member(id);
-      member.suspend();
+      await pushes.atFullRate(async () => member.suspend());
       await eventually('the freeze', async () => (await member.processState()) === 'T');
       await cp(member.dataDirectory, `${copies}/${id}`, { recursive: true });
       member.resume();
     },
     restore: async (...ids) => {
-      await Promise.all(ids.map((id) => cluster.kill(id)));
+      await pushes.atFullRate(() => Promise.all(ids.map((id) => cluster.kill(id))));
       for (const id of ids) {
         const { dataDirectory } = cluster.member(id);
         await rm(dataDirectory, { recursive: true });
@@ -69,7 +71,7 @@ async function start(environment = {}) {
     /** Kills a member as soon as `witness` says that this is tolerated. */
     survive: async (victim, witness) => {
       await tolerant(witness);
-      await cluster.kill(victim);
+      await pushes.atFullRate(() => cluster.kill(victim));
       await untilStored(pushes, 10);
       await cluster.start(victim);
       await cluster.healthy();

@@ -19,7 +19,9 @@ export async function storedAt(member: MemberProcess, queue: string): Promise<re
 /** Resolves once `more` further messages are stored. */
 export async function untilStored(pushes: SteadyPushes, more: number): Promise<void> {
   const count = pushes.stored.length + more;
-  await eventually(`${count} stored messages`, () => pushes.stored.length >= count, 60_000);
+  await pushes.atFullRate(() =>
+    eventually(`${count} stored messages`, () => pushes.stored.length >= count, 60_000),
+  );
 }
 
 /** Nothing acknowledged is lost, nothing is stored twice, order is kept. */

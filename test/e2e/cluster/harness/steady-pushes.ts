@@ -3,6 +3,7 @@
 // process itself was stalled.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '../../../support/eventually.ts';
 import type { HttpClient } from '../../../support/http-client.ts';
 import type { Availability } from '../checkers/availability.ts';
 import { StallMeter } from './stall-meter.ts';
@@ -18,9 +19,9 @@ const GAP_MS_MAX = 120_000;
 export class SteadyPushes {
   readonly #clients: readonly HttpClient[];
   readonly #queue: string;
-  readonly #pauseMs: number;
   readonly #stored: string[] = [];
   readonly #refusals = new Map<string, number>();
+  #pauseMs: number;
   #isStopping = false;
   #longestGapMs = 0;
   readonly #stalls = new StallMeter();
@@ -56,6 +57,19 @@ export class SteadyPushes {
       longestGapMs: this.#longestGapMs,
       refusals: this.#refusals,
     };
+  }
+
+  /** Pushes without a pause while `work` runs. A message is stored first, which ends the current pause. */
+  async atFullRate<T>(work: () => Promise<T>): Promise<T> {
+    const pauseMs = this.#pauseMs;
+    const count = this.#stored.length;
+    this.#pauseMs = 0;
+    try {
+      await eventually('a stored message', () => this.#stored.length > count);
+      return await work();
+    } finally {
+      this.#pauseMs = pauseMs;
+    }
   }
 
   /** Resolves once the last message is stored; rejects when one could not be stored for minutes. */
