@@ -50,10 +50,19 @@ const SHARED_WORKERS = {
 // Workers and the brokers that they start then share their type-stripped and compiled modules.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
-// Most brokers of tests end before the work of V8's last compiler tier pays off. It took a third of their CPU time.
-// The tier below it starts ten times later than it would.
-process.env['QUEEN_TEST_NODE_FLAGS'] ??=
-  `--max-opt=2 --invocation-count-for-maglev=4000 ${SAVE_COMPILE_CACHE}`;
+process.env['QUEEN_TEST_NODE_FLAGS'] ??= [
+  // Most brokers of tests end before the work of V8's last compiler tier pays off. It took a third of their CPU time.
+  '--max-opt=2',
+  // The tier below it starts ten times later than it would.
+  '--invocation-count-for-maglev=4000',
+  // V8 would collect the whole heap while the broker loads, and again some seconds later to shrink it.
+  '--initial-old-space-size=128',
+  '--min-semi-space-size=8',
+  '--no-memory-reducer',
+  // Other brokers leave no core for a collector's threads.
+  '--single-threaded-gc',
+  SAVE_COMPILE_CACHE,
+].join(' ');
 
 export default defineConfig({
   resolve: { conditions: ['source'] },
