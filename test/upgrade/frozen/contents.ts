@@ -19,6 +19,7 @@ const VOLATILE = new Set([
 const OF_THE_READ = new Set(['clockMs', 'epoch']);
 /** Longer strings are compared by their hash, which keeps the recordings small. */
 const STRING_LENGTH_MAX = 1000;
+const READS_AT_ONCE = 16;
 
 /** A request that changes nothing (a POST if it has a body), and its response. */
 export interface Read {
@@ -46,12 +47,40 @@ export async function send(client: HttpClient, read: Omit<Read, 'response'>): Pr
   const { path, body } = read;
   const { status, text } = await (body ? client.post(path, body) : client.request('GET', path));
   if (status !== 200) throw new Error(`${path}: ${status} ${text}`);
-  return JSON.parse(text, function (this: object, key, value: unknown) {
-    if (path.endsWith('/history') && 'entries' in this && OF_THE_READ.has(key)) return undefined;
+  const isHistory = path.endsWith('/history');
+  return mapJson(JSON.parse(text), (value, key, parent) => {
+    if (isHistory && 'entries' in parent && OF_THE_READ.has(key)) return undefined;
     if (VOLATILE.has(key)) return undefined;
     const isLong = typeof value === 'string' && value.length > STRING_LENGTH_MAX;
     return isLong ? `sha256:${hash('sha256', value)}` : value;
   });
+}
+
+/** Sends the requests several at a time, so that a cluster confirms them together. The responses are in their order. */
+export async function sendAll(
+  client: HttpClient,
+  reads: readonly Omit<Read, 'response'>[],
+): Promise<unknown[]> {
+  const responses: unknown[] = [];
+  for (let first = 0; first < reads.length; first += READS_AT_ONCE) {
+    const sending = reads.slice(first, first + READS_AT_ONCE).map((read) => send(client, read));
+    responses.push(...(await Promise.all(sending)));
+  }
+  return responses;
+}
+
+/** Returns a copy of a JSON value that `map` has changed as a reviver would. `JSON.parse` with a reviver takes several times as long. */
+export function mapJson(root: unknown, map: (value, key: string, parent: object) => unknown) {
+  const copy = (value: unknown, key: string, parent: object): unknown => {
+    if (value === null || typeof value !== 'object') return map(value, key, parent);
+    if (Array.isArray(value)) {
+      const items = value.map((item) => copy(item, '', value));
+      return map(items, key, parent);
+    }
+    const fields = Object.entries(value).map(([name, field]) => [name, copy(field, name, value)]);
+    return map(Object.fromEntries(fields.filter(([, field]) => field !== undefined)), key, parent);
+  };
+  return copy(root, '', {});
 }
 
 /** Sends a request that changes data; throws unless it succeeds. */

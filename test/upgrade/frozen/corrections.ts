@@ -45,10 +45,10 @@ export async function expectUpgraded(
   await expectResponses(client, reads, options);
 }
 
-/** A copy of the reads, with the sizes and routes that this build has. */
+/** The reads with the sizes and routes that this build has. */
 function withCurrentSizes(release: string, recorded: readonly Read[]): readonly Read[] {
+  if (clusterVersionOf(release) !== 6) return recorded;
   const reads = structuredClone(recorded);
-  if (clusterVersionOf(release) !== 6) return reads;
   for (const read of reads) shrinkJobIndexes(read);
   return reads.map((read) => (read.path.startsWith(JOB_ROWS) ? asReadOfJob(read) : read));
 }

@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import type { HttpClient } from '../../support/http-client.ts';
 import { recordingsOf } from '../releases.ts';
-import { send } from './contents.ts';
+import { mapJson, send, sendAll } from './contents.ts';
 import type { Read } from './contents.ts';
 import type { Deployment } from './deployment.ts';
 import type { Recording } from './freeze.ts';
@@ -35,9 +35,10 @@ export async function expectResponses(
   const barrier = { path: '/api/v1/resources/queues/archived/depth' };
   await eventually('the node to catch up', () => send(client, barrier), 60_000);
   const hasJobs = reads.some(({ path }) => path.startsWith('/api/v1/jobs'));
-  for (const read of reads) {
+  const responses = await sendAll(client, reads);
+  for (const [i, read] of reads.entries()) {
     const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
-    let response = await send(client, read);
+    let response = responses[i];
     if (read.path === GROUPS) {
       response = beforeLagging(response, read.response);
       if (omitsUnread) response = withoutUnread(response, read.response);
@@ -52,7 +53,7 @@ export async function expectResponses(
  * includes the memory of jobs, which depends on the build and falls when they move to disk.
  */
 function asOfToday(recorded, hasJobs) {
-  return JSON.parse(JSON.stringify(recorded), (key, value) => {
+  return mapJson(recorded, (value, key) => {
     if (key === 'kvBytes' && hasJobs) return undefined;
     return value?.attempts === undefined ? value : withoutSteps(value);
   });
