@@ -184,7 +184,7 @@ async function promote({ nodes }: Deployment): Promise<void> {
 
 /**
  * Starts the nodes at `nowMs` with authentication, crashes them, and starts them without it after all waits have ended.
- * The state of version 6 also needs a start with a Kafka port, and one after idle partitions are due.
+ * The state of version 6 also needs a Kafka port at first, and a start after idle partitions are due.
  */
 async function expectToGoOn(
   deployment: Deployment,
@@ -195,14 +195,9 @@ async function expectToGoOn(
   expect(version5.length).toBeGreaterThanOrEqual(2);
   const each = (states, ...checks) =>
     Promise.all(states.flatMap((state) => checks.map((check) => check(client, state))));
-  if (version6.length > 0) {
-    await deployment.start(clockAt(nowMs), true);
-    for (const { groups } of version6) await expectGroups(await deployment.connectKafka(), groups);
-    for (const { kept } of version7)
-      await expectKeptPartition(await deployment.connectKafka(), kept);
-    await deployment.kill();
-  }
-  await deployment.start({ ...clockAt(nowMs), ...JWT_ENV });
+  await deployment.start({ ...clockAt(nowMs), ...JWT_ENV }, version6.length > 0);
+  for (const { groups } of version6) await expectGroups(await logInToKafka(deployment), groups);
+  for (const { kept } of version7) await expectKeptPartition(await logInToKafka(deployment), kept);
   await each(version5, expectKeys, expectStalledRoute, expectWaits, expectConditions);
   await each(version6, expectRightAfter);
   await each(version7, expectHeld);
@@ -220,6 +215,12 @@ async function expectToGoOn(
   await deployment.kill();
   await deployment.start({ ...clockAt(nowMs + FORTY_DAYS_MS), RETENTION_INTERVAL: '100' });
   await each(version6, expectAfterCleanup);
+}
+
+async function logInToKafka(deployment: Deployment) {
+  const kafka = await deployment.connectKafka();
+  expect(await kafka.logIn(await sign({ role: 'admin' }))).toMatchObject({ errorCode: 0 });
+  return kafka;
 }
 
 /** The payloads that a group gets, up to and including the first for which `isLast` holds. */
