@@ -78,10 +78,15 @@ export async function expectHeld(client: HttpClient, state: Version7State): Prom
 }
 
 /** Leases one message at a time until none comes, and returns their partitions. */
-async function partitionsTaken(queen: Queen, queue: string, only?: string): Promise<string[]> {
-  const group = queen.queue(queue).group(GROUP).batch(1).leaseSeconds(600).wait(false);
+async function partitionsTaken(
+  queen: Queen,
+  queue: string,
+  only?: string,
+  name = GROUP,
+): Promise<string[]> {
+  const group = queen.queue(queue).group(name).batch(1).leaseSeconds(600).wait(false);
   const [message] = await (only ? group.partition(only) : group).pop();
-  return message ? [message.partition, ...(await partitionsTaken(queen, queue, only))] : [];
+  return message ? [message.partition, ...(await partitionsTaken(queen, queue, only, name))] : [];
 }
 
 /** The slots are still held, and the pauses, limits, weights and priorities decide who is served. */
@@ -97,6 +102,8 @@ async function expectPool(queen: Queen, { namespace, slot }: Version7State): Pro
     { heldBy: 'paused', pause: { by: 'ana', reason: 'unpaid' } },
     { heldBy: 'paused' },
   ]);
+  // A pop passes a key whose next message it must first read from disk. Another group brings all into the leader's cache.
+  expect(await partitionsTaken(queen, queue, undefined, 'reader')).toHaveLength(15);
   const taken = await partitionsTaken(queen, queue);
   const keys = taken.map((partition) => partition.split('/')[0]!);
   expect(keys).toHaveLength(6);
