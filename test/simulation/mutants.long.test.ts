@@ -65,7 +65,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'no-reserve': [37, 'a quiet user is not refused'],
   'overlapping-changes': [20282, 'members change one at a time'],
   'overtaken-forgotten': [942, 'has no dead letter'],
-  'parent-not-held': [1, 'goes from suspended'],
+  'parent-not-held': [1, 'a job that is suspended gets the event delivered'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
   'reload-newer-state': [219, 'I1 nothing acknowledged is lost'],
   'repair-fills-zeros': [20271, 'I1 nothing acknowledged is lost'],

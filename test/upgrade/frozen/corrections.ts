@@ -1,7 +1,6 @@
 // The open pipelines of releases 0.6.0 and 0.7.0 become dead letters.
 // Release 0.4.0 counts a cancelled job as pending. From cluster version 6 on, the job's group moves past it.
-// Release 0.5.0 has larger indexes of jobs, which count as a tenant's KV bytes.
-// It also shows jobs as KV rows, whose values are now read from the jobs.
+// Release 0.5.0 shows jobs as KV rows, whose values are now read from the jobs.
 // With those in recording.ts, these are the only changes that an upgrade may make to the recorded responses.
 
 import { expect } from 'vitest';
@@ -11,20 +10,6 @@ import { send } from './contents.ts';
 import type { Read } from './contents.ts';
 import { expectResponses } from './recording.ts';
 import { withFailedPipelines } from './version-7/failed-pipelines.ts';
-
-/** What the tenant is charged for the mark on the group's new cursor. */
-const PROVISIONAL_ROW_BYTES = 38;
-
-/** The indexes of jobs: what one row takes in 0.5.0 and now, and the rows that the jobs of one namespace have. */
-const JOB_INDEXES = {
-  byState: { before: 28, now: 16, rows: 65 },
-  byEntity: { before: 35, now: 24, rows: 63 },
-  byPlace: { before: 36, now: 32, rows: 44 },
-  withheld: { before: 29, now: 16, rows: 11 },
-  dormant: { before: 42, now: 32, rows: 3 },
-  // An open job's key is now listed twice: for its partition, and for its submitter.
-  byKey: { before: 42, now: 2 * 32, rows: 6 },
-};
 
 const QUEUES = '/api/v1/resources/queues';
 const JOB_ROWS = '/api/v1/kv/queen-jobs/';
@@ -36,7 +21,7 @@ export async function expectUpgraded(
   release: string,
   recorded: readonly Read[],
 ): Promise<void> {
-  const reads = await withFailedPipelines(client, withCurrentSizes(release, recorded));
+  const reads = await withFailedPipelines(client, withCurrentRoutes(recorded));
   const options = { omitsUnread: clusterVersionOf(release) <= 7 };
   if (clusterVersionOf(release) !== 5) return expectResponses(client, reads, options);
   for (const read of reads) passCancelledJobs(read);
@@ -45,12 +30,9 @@ export async function expectUpgraded(
   await expectResponses(client, reads, options);
 }
 
-/** The reads with the sizes and routes that this build has. */
-function withCurrentSizes(release: string, recorded: readonly Read[]): readonly Read[] {
-  if (clusterVersionOf(release) !== 6) return recorded;
-  const reads = structuredClone(recorded);
-  for (const read of reads) shrinkJobIndexes(read);
-  return reads.map((read) => (read.path.startsWith(JOB_ROWS) ? asReadOfJob(read) : read));
+/** The reads with the routes that this build has. */
+function withCurrentRoutes(recorded: readonly Read[]): readonly Read[] {
+  return recorded.map((read) => (read.path.startsWith(JOB_ROWS) ? asReadOfJob(read) : read));
 }
 
 function asReadOfJob({ response }): Read {
@@ -59,27 +41,14 @@ function asReadOfJob({ response }): Read {
   return { path: `/api/v1/jobs/${id}`, response: { id, state, queue, partition, group } };
 }
 
-function shrinkJobIndexes({ path, response }) {
-  if (path !== QUEUES) return;
-  const count = (ending: string) =>
-    response.queues.filter(({ name }) => name.endsWith(ending)).length;
-  for (const { before, now, rows } of Object.values(JOB_INDEXES))
-    response.kvBytes -= count('.tasks') * rows * (before - now);
-  // Only one namespace has the completed job whose result was lost.
-  for (const { before, now } of [JOB_INDEXES.byState, JOB_INDEXES.byEntity])
-    response.kvBytes -= count('.lost') * (before - now);
-}
-
 function passCancelledJobs(read) {
   const { path, response } = read;
   const cursor = { partition: 'cancelled' };
   // The cursor of the failed job is in the same state, and comes next.
   const withCursor = (it) => (it.partition === 'failed' ? [{ ...it, ...cursor }, it] : it);
   if (path === QUEUES) {
-    for (const { messages } of response.queues.filter(({ name }) => name.endsWith('.reports'))) {
+    for (const { messages } of response.queues.filter(({ name }) => name.endsWith('.reports')))
       completeOne(messages);
-      response.kvBytes += PROVISIONAL_ROW_BYTES;
-    }
   } else if (/resources\/queues\/\w+\.reports$/.test(path)) {
     const partition = response.partitions.find(({ name }) => name === 'cancelled');
     for (const counts of [response.totals, partition.messages, partition.stats])

@@ -25,6 +25,9 @@ export function readRecording(release: string, name: string): Recording & { path
   return { ...recording, path };
 }
 
+/** The reads of jobs. Release 0.4.0 has none, and only its queue of reports shows that it has jobs. */
+const OF_JOBS = /^\/api\/v1\/(jobs|resources\/queues\/\w+\.reports$)/;
+
 /** A later build may add fields, but every recorded one has its value and every list its length. */
 export async function expectResponses(
   client: HttpClient,
@@ -34,7 +37,7 @@ export async function expectResponses(
   // A linearizable read: after it the node has applied its whole log.
   const barrier = { path: '/api/v1/resources/queues/archived/depth' };
   await eventually('the node to catch up', () => send(client, barrier), 60_000);
-  const hasJobs = reads.some(({ path }) => path.startsWith('/api/v1/jobs'));
+  const hasJobs = reads.some(({ path }) => OF_JOBS.test(path));
   const responses = await sendAll(client, reads);
   for (const [i, read] of reads.entries()) {
     const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
