@@ -1,7 +1,7 @@
 // An order is charged, approved if it is large, and shipped. One that is refused, fails or is cancelled is refunded.
 
 import { event, NonRetryableError, task } from 'queen-ts';
-import type { StepContext } from 'queen-ts';
+import type { StepContext, UndoContext } from 'queen-ts';
 
 const APPROVAL_CENTS_MIN = 10_000;
 
@@ -16,8 +16,8 @@ export interface Shop {
   charge(order: Order, step: StepContext): Promise<unknown>;
   /** Gives a tracking code. */
   ship(order: Order, step: StepContext): Promise<string>;
-  /** Pays back whatever was charged for the order, and stops its shipment. */
-  refund(order: Order, step: StepContext): Promise<unknown>;
+  /** Pays back whatever was charged with the key `stepKey`. A charge that was cut off may not have gone through. */
+  refund(order: Order, undo: UndoContext<unknown>): Promise<unknown>;
 }
 
 export const approval = event<{ isApproved: boolean }>('approval');
@@ -33,17 +33,13 @@ export const orderTasks = (shop: Shop) => [
   ship.implement((order, context) => shop.ship(order, context)),
 
   fulfil.implement(async (order, { step }) => {
-    try {
-      // Inside the `try`: a charge that was cut off may have gone through.
-      await step.run('charge', (context) => shop.charge(order, context));
-      if (order.cents >= APPROVAL_CENTS_MIN) {
-        const answer = await step.waitForEvent('approval', approval, { timeout: '3d' });
-        if (!answer?.isApproved) throw new NonRetryableError('the order was not approved');
-      }
-      return await step.call('ship', ship, order);
-    } catch (error) {
-      await step.run('refund', (context) => shop.refund(order, context), { cancellable: false });
-      throw error;
+    await step.run('charge', (context) => shop.charge(order, context), {
+      undo: (context) => shop.refund(order, context),
+    });
+    if (order.cents >= APPROVAL_CENTS_MIN) {
+      const answer = await step.waitForEvent('approval', approval, { timeout: '3d' });
+      if (!answer?.isApproved) throw new NonRetryableError('the order was not approved');
     }
+    return step.call('ship', ship, order);
   }),
 ];

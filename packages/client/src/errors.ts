@@ -6,6 +6,18 @@ export const CONFLATION_UNSUPPORTED = 'conflation_unsupported';
 /** See {@link CONFLATION_UNSUPPORTED}. */
 export const EPHEMERAL_UNSUPPORTED = 'ephemeral_unsupported';
 
+/** Makes `instanceof` hold for the instances that another copy of the SDK has made. A subclass keeps the usual test. */
+export function shareClass(shared: abstract new (...args: never[]) => Error, name: string): void {
+  const mark = Symbol.for(`queen-ts.${name}`);
+  Object.defineProperty(shared.prototype, mark, { value: true });
+  Object.defineProperty(shared, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      if (this === shared) return typeof value === 'object' && value !== null && mark in value;
+      return Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
+}
+
 /** What a {@link QueenError} says besides its code and message. */
 export interface QueenErrorDetails {
   readonly status?: number | undefined;
@@ -48,6 +60,10 @@ export class QueenError extends Error {
   /** Why a transaction was rolled back, or the rule that a request for KV, locks or timers broke. */
   readonly reason: string | undefined;
 
+  static {
+    shareClass(this, 'QueenError');
+  }
+
   constructor(code: string, message: string, details: QueenErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.code = code;
@@ -82,6 +98,10 @@ export class ConflictError extends QueenError {
   readonly partition: string;
   /** The offset that the partition's next message would have got. */
   readonly nextOffset: number;
+
+  static {
+    shareClass(this, 'ConflictError');
+  }
 
   constructor(
     { queue, partition, nextOffset }: Pick<ConflictError, 'queue' | 'partition' | 'nextOffset'>,

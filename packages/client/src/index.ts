@@ -13,7 +13,7 @@ export { CONSUME_DEFAULTS } from './consume/handler.ts';
 export { POP_DEFAULTS } from './consume/pop.ts';
 export { Ephemeral, EPHEMERAL_QUEUE_NOT_FOUND } from './features/ephemeral.ts';
 export { ConflictError, QueenError } from './errors.ts';
-export { StepError } from './features/tasks/replay.ts';
+export { StepError } from './features/tasks/step-error.ts';
 export { event, task } from './features/tasks/task.ts';
 export { JsonText } from './input/json-text.ts';
 export { CLIENT_DEFAULTS } from './core/options.ts';
@@ -74,7 +74,7 @@ export type {
   JobRemovalOptions,
 } from './features/jobs/list.ts';
 export type { SubmitOptions } from './features/jobs/encode.ts';
-export type { StepFailure } from './features/tasks/history.ts';
+export type { StepFailure } from './features/tasks/entries.ts';
 export type { HistoryItem } from './features/tasks/timeline.ts';
 export type {
   Contract,
@@ -90,6 +90,8 @@ export type {
   TaskRef,
   TaskSubmitOptions,
   CallOptions,
+  GivenEvent,
+  UndoContext,
   TaskWorker,
   ThreadOptions,
   WorkOptions,

@@ -1,10 +1,10 @@
 // What a handler throws: the errors that choose how a message ends, and the text that the broker keeps of any error.
 
-import { invalidArgument, isError, messageOf, QueenError } from '../errors.ts';
+import { invalidArgument, isError, messageOf, QueenError, shareClass } from '../errors.ts';
 import { durationMs } from '../input/arguments.ts';
 import type { AckStatus } from './message.ts';
 
-/** Shared by all copies of the SDK in a process, between which `instanceof` fails. */
+/** Shared by all copies of the SDK in a process. */
 const ACK_STATUS = Symbol.for('queen-ts.ackStatus');
 
 const PAUSES_GROUP = Symbol.for('queen-ts.pausesGroup');
@@ -44,6 +44,10 @@ export const GIVE_BACK = new QueenError('aborted', 'the message was not handled'
 export class NonRetryableError extends Error {
   override readonly name: string = 'NonRetryableError';
   readonly [ACK_STATUS] = 'dlq';
+
+  static {
+    shareClass(this, 'NonRetryableError');
+  }
 }
 
 /**
@@ -57,6 +61,10 @@ export class RetryLaterError extends Error {
   readonly [ACK_STATUS] = 'retry';
   /** Held to the range from 0 to a week. */
   readonly delayMs: number;
+
+  static {
+    shareClass(this, 'RetryLaterError');
+  }
 
   /** @param delay milliseconds, or a duration such as `'30s'`. */
   constructor(
@@ -88,6 +96,10 @@ export class PauseGroupError extends RetryLaterError {
   override readonly name: string = 'PauseGroupError';
   readonly [PAUSES_GROUP] = true;
 
+  static {
+    shareClass(this, 'PauseGroupError');
+  }
+
   /** @param delay milliseconds, or a duration such as `'30s'`. */
   constructor(
     delay: number | string,
@@ -108,6 +120,10 @@ export class PauseGroupError extends RetryLaterError {
 export class PauseKeyError extends RetryLaterError {
   override readonly name: string = 'PauseKeyError';
   readonly [PAUSES_KEY] = true;
+
+  static {
+    shareClass(this, 'PauseKeyError');
+  }
 
   /** @param delay milliseconds, or a duration such as `'30s'`. */
   constructor(

@@ -23,7 +23,7 @@ export const NODE_PLATFORM: Platform = {
   compress: 'zstdCompressSync' in zlib ? compress : undefined,
   onShutdown,
   processName: () => `${host()}:${process.pid}`,
-  steps: { whenSettled, scope: new AsyncLocalStorage<symbol>() },
+  steps: { whenSettled, isScopeAsync: true, scope: new AsyncLocalStorage<symbol>() },
   threads: NODE_THREADS,
 };
 

@@ -19,7 +19,9 @@ export interface Shutdown {
 export interface StepSupport {
   /** Calls `callback` once no promise continuation is left to run. */
   readonly whenSettled: (callback: () => void) => void;
-  /** Like `AsyncLocalStorage`. Without that, it knows only the calls that `fn` makes before it returns. */
+  /** Whether `scope` follows an `await`. Otherwise it knows only the calls that `fn` makes before it returns. */
+  readonly isScopeAsync: boolean;
+  /** Like `AsyncLocalStorage`. */
   readonly scope: {
     run<Argument>(store: symbol, fn: (argument: Argument) => unknown, argument: Argument): unknown;
     getStore(): unknown;
@@ -82,6 +84,7 @@ export const WEB_PLATFORM: Platform = {
   defer: (callback) => afterMicrotasks(DEFER_MICROTASKS, callback),
   steps: {
     whenSettled: (callback) => afterMicrotasks(SETTLE_MICROTASKS, callback),
+    isScopeAsync: false,
     scope: {
       getStore: () => store,
       run(own, fn, argument) {

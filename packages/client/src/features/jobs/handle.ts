@@ -5,7 +5,7 @@ import { invalidArgument } from '../../errors.ts';
 import { identifier, knownKeys, nonEmpty } from '../../input/arguments.ts';
 import { payloadParser } from '../../input/exact-json.ts';
 import { checkOptions, encodeValue } from '../tasks/definition.ts';
-import type { Entry } from '../tasks/history.ts';
+import type { Entry } from '../tasks/entries.ts';
 import { readEvent } from '../tasks/steps.ts';
 import { timelineOf } from '../tasks/timeline.ts';
 import type { HistoryItem } from '../tasks/timeline.ts';
@@ -123,17 +123,24 @@ export class JobHandle<Result = unknown> {
   }
 
   /**
-   * Runs a failed job again, which is then `waiting`. Of a parent that failed with children, only those run again.
-   * `dependents` also opens the jobs again that failed with this one. False if the job has not failed, has lost its
-   * message, has a failed dependency, or an open job has its key. A task goes on at the step that has failed. If later
-   * steps have run, it rejects with `job_not_retryable`.
+   * Runs a failed or blocked job again, which is then `waiting`. A task goes on at the step that has failed. If later
+   * steps or undos have run, it rejects with `job_not_retryable`. `force` lets a blocked job go on without the stored
+   * step that its error names. `dependents` also opens the jobs again that failed with this one. False if the job has not
+   * failed, has lost its message, has a failed dependency, or an open job has its key.
    */
-  async retry(options: { readonly dependents?: boolean | undefined } = {}): Promise<boolean> {
-    knownKeys('retry()', options, ['dependents']);
-    const { dependents = false } = options;
-    if (typeof dependents !== 'boolean') throw invalidArgument('dependents must be true or false');
+  async retry(
+    options: {
+      readonly dependents?: boolean | undefined;
+      readonly force?: boolean | undefined;
+    } = {},
+  ): Promise<boolean> {
+    knownKeys('retry()', options, ['dependents', 'force']);
+    const { dependents = false, force = false } = options;
+    if (typeof dependents !== 'boolean' || typeof force !== 'boolean')
+      throw invalidArgument('dependents and force must be true or false');
     const { jobRoutes } = this.#parts.consumers;
-    const call = { params: { jobId: this.id }, query: { dependents: dependents || undefined } };
+    const query = { dependents: dependents || undefined, force: force || undefined };
+    const call = { params: { jobId: this.id }, query };
     return (await jobRoutes.call('POST /api/v1/jobs/:jobId/retry', call)).retried;
   }
 }

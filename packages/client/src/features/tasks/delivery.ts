@@ -27,7 +27,13 @@ import { prepareQueue } from './queues.ts';
 
 /** How the JSON of these entries begins. */
 const CALL_ENTRY = '{"kind":"call"';
-const RUN_ENTRY = '{"kind":"run"';
+const RESULT_ENTRY = /^\{"kind":"(run|undo)"/;
+
+/** The header of a job that was submitted without an input. */
+const NO_INPUT = 'input-missing';
+
+/** Stands for a lease time that the broker has not told. */
+const LEASE_MS = 30_000;
 
 /** These refusals last until there is room or an operator acts. */
 const NO_ROOM = new Set([
@@ -68,7 +74,7 @@ export class Delivery implements Port {
       id: jobId ?? message.transactionId,
       key: jobId === undefined ? undefined : `${jobId} ${partitionId} ${offset}`,
       idempotencyKey: message.headers?.['queen-job-key'],
-      input: message.data,
+      input: message.headers?.[NO_INPUT] === undefined ? message.data : undefined,
       scheduledFor: due === undefined ? undefined : new Date(due),
       hasHistory: jobId !== undefined && message.jobStep !== undefined,
       attempt: message.attempt ?? 1,
@@ -93,6 +99,17 @@ export class Delivery implements Port {
     return this.#attempt?.claim.confirm?.();
   }
 
+  leaseMs(): number {
+    const ms = this.#attempt?.claim.leaseMs?.() ?? Infinity;
+    return ms < Infinity ? ms : LEASE_MS;
+  }
+
+  /** For a job whose thread makes no requests. Never rejects. */
+  async isCancelled(): Promise<boolean> {
+    const status = await this.#attempt!.host.jobRoutes.read(this.job.id).catch(() => undefined);
+    return status?.cancelRequested === true;
+  }
+
   progress(value: unknown): PromiseLike<void> {
     return this.#context.progress(value);
   }
@@ -104,7 +121,8 @@ export class Delivery implements Port {
     );
   }
 
-  async report(step: string, error: unknown): Promise<void> {
+  async report(step: string | undefined, error: unknown): Promise<void> {
+    if (step === undefined) return this.#log('error', `the job is blocked: ${messageOf(error)}`);
     const level = ackOf(error).status === 'retry' ? 'warn' : 'error';
     this.#log(level, `the step "${step}" failed: ${describeError(error)}`, stackOf(error));
     await this.#attempt!.host.pauses.after(error, [this.#message]);
@@ -170,7 +188,9 @@ export class Delivery implements Port {
         return await this.#sendPersistently(request);
       } catch (caught) {
         const error = caught as QueenError;
-        const hasResults = entries.length > 0 && entries.every((it) => it.startsWith(RUN_ENTRY));
+        const hasResults =
+          entries.some((it) => RESULT_ENTRY.test(it)) &&
+          !entries.some((it) => it.startsWith(CALL_ENTRY));
         if (suspend || !hasResults || !isFull(error) || !isHeld())
           return this.#onRefusal(error, request);
         this.#log(level, `the result of a step waits for room: ${error.message}`);
@@ -193,10 +213,9 @@ export class Delivery implements Port {
     if (isTooLarge && entries.length > 0)
       return { status: 'refused', code: 'payload_too_large', message: cause.message };
     const isLasting = !isFull(cause) && !retryable && outcomeKnown;
-    if (hasCall && isLasting && code !== 'history_full' && status !== 401)
+    if (code === 'history_full' || (hasCall && isLasting && status !== 401))
       return { status: 'refused', code, message: cause.message };
-    if (code === 'history_full' || code === 'bad_request')
-      throw Object.assign(new NonRetryableError(cause.message), { code });
+    if (code === 'bad_request') throw Object.assign(new NonRetryableError(cause.message), { code });
     // Neither an outage nor a lack of room may use up the retries of a job.
     if (isLasting) throw new Error(text, { cause });
     this.#log('error', `${text}: ${cause.message}`);

@@ -1,111 +1,29 @@
 // Folds the entries of a job's history into its steps. It is pure: the same entries always end the same steps in the same order.
 
 import { STACK_MARK } from '../../consume/failure.ts';
+import { eventsOf } from './entries.ts';
+import type { Entry, StepFailure } from './entries.ts';
+import { insertSorted, Lists, StepRecord } from './record.ts';
+import type { Arrival, Cancellation } from './record.ts';
 
 /** A worker sends it to a job that it has suspended, if the code goes on by itself. Its data is a time in milliseconds. */
 export const WAKE_EVENT = 'queen:wake';
 
-/** Any producer can send that event. */
 const LINGER_MS_MAX = 60_000;
+
+/** No cancellable step starts at one of these sizes. The broker has a reserve beyond them. */
+export const HISTORY_MAX = { steps: 10_000, entries: 100_000, bytes: 64 * 1024 * 1024 } as const;
 
 const ERROR_TEXT = /^([\w$.]+)(?: \[([^\]\n]+)\])?: /;
 
-export type StepKind = 'run' | 'call' | 'sleep' | 'wait';
-
-/** Why a step has failed. */
-export interface StepFailure {
-  readonly name: string;
-  readonly message: string;
-  readonly code?: string | number | undefined;
-  readonly stack?: string | undefined;
-}
-
-/** An entry as a worker sends it. */
-export interface Draft {
-  readonly kind: StepKind | 'failure' | 'event' | 'child' | 'timer' | 'cancel' | 'retry';
-  readonly name?: string;
-  readonly result?: unknown;
-  /** A text only from a child. */
-  readonly error?: StepFailure | string;
-  readonly delayMs?: number | undefined;
-  readonly durationMs?: number;
-  readonly event?: string;
-  /** A step of any kind that fails in the worker is stored as a `run`, with its kind here. */
-  readonly of?: StepKind;
-  /** The error is the job's cancellation. */
-  readonly cancelled?: true;
-  /** The step's retry outlasts a cancellation. */
-  readonly cancellable?: false;
-  /** The error has asked for a later attempt, so it uses up no retry. */
-  readonly postponed?: true;
-  /** The wait takes no event, and puts back the one that it has. */
-  readonly givenUp?: true;
-  readonly steps?: readonly string[];
-  readonly final?: boolean;
-}
-
-/** An entry as it is read. */
-export interface Entry extends Draft {
-  readonly clockMs: number;
-  readonly at?: string;
-  readonly dueMs?: number | undefined;
-  readonly job?: string;
-  readonly data?: unknown;
-  readonly state?: string;
-  readonly code?: string;
-}
-
-/** A `cancel` entry. */
-export interface Cancellation {
-  readonly error: StepFailure;
-  /** The steps that were waiting then, and the one that had completed last. */
-  readonly rejected: readonly StepRecord[];
-  readonly lastCompleted: StepRecord | undefined;
-}
-
-/** An event, and its position in the history. */
-interface Arrival {
-  readonly position: number;
-  readonly data: unknown;
-}
-
-/** What the history says about one step. */
-export class StepRecord {
-  readonly name: string;
-  readonly kind: StepKind;
-  /** `due`: the worker has to try it again. */
-  state: 'due' | 'waiting' | 'completed' | 'failed' = 'due';
-  /** Its place among the steps that have ended. */
-  order = -1;
-  attempts = 0;
-  /** Those that count against its retries. */
-  failures = 0;
-  result: unknown;
-  /** While it waits for a retry, that of the last attempt. */
-  error: StepFailure | undefined;
-  /** Set if that is what has failed it. */
-  cancellation: Cancellation | undefined;
-  /** Its latest entry of a worker. */
-  entry: Entry;
-  /** The entry that has ended it. */
-  end: Entry | undefined;
-  /** Whether its child has ended as `failed`, so that it can be opened again. */
-  isChildFailed = false;
-  /** The event that has ended a wait. */
-  taken: Arrival | undefined;
-
-  constructor(entry: Entry) {
-    this.name = entry.name!;
-    this.kind = entry.of ?? (entry.kind as StepKind);
-    this.entry = entry;
-  }
-}
-
 /** Is told of each change, while the entry is added. */
 export interface HistoryListener {
-  /** An entry of a worker has changed the step, or time, an event, a child or a cancellation. */
+  /** An entry of a worker has changed the step or the undo, or time, an event, a child or a cancellation. */
   onStep(record: StepRecord): void;
   onCancel(cancellation: Cancellation): void;
+  /** The step may have been a compensation. */
+  onGuard(record: StepRecord): void;
+  onDrop(record: StepRecord): void;
 }
 
 /** The steps of one job. */
@@ -113,23 +31,44 @@ export class History {
   length = 0;
   /** In the order of their first entries. */
   readonly steps = new Map<string, StepRecord>();
+  /** The steps whose undo is owed, oldest first. */
+  readonly owed: StepRecord[] = [];
+  /** The calls by the hash of their input. */
+  readonly callsByInput = new Lists<StepRecord>();
+  /** The calls whose children are open, by the child's id. */
+  readonly openCalls = new Lists<StepRecord>();
+  /** Whether the broker has been asked to cancel all of those. */
+  areCallsCancelled = false;
   /** A job has at most one, which outlasts a retry. */
   cancellation: Cancellation | undefined;
-  retryCount = 0;
+  /** From this entry on, the job only undoes its steps. */
+  abort: Entry | undefined;
+  /** The code has hung after the step that this entry names. */
+  interrupt: Entry | undefined;
+  input: Entry | undefined;
+  /** The latest entry of a worker, if it has blocked the job. */
+  blocked: Entry | undefined;
+  /** How often the job has been blocked in a row. */
+  blockedCount = 0;
+  /** The `last` of the latest `failure`. */
+  lastBeforeThrow: string | undefined;
+  /** It grows with each entry that changes what the code has already seen. */
+  revision = 0;
   /** Whether the latest entry has ended a step. */
   hasJustEnded = false;
   /** The data of a {@link WAKE_EVENT} that no step has followed. */
   lingerMs = 0;
+  endCount = 0;
   readonly #listener: HistoryListener | undefined;
-  #endCount = 0;
+  readonly #used = { steps: 0, entries: 0, bytes: 0 };
   #lastCompleted: StepRecord | undefined;
   #failedSteps: string[] | undefined;
+  #rounds: Map<string, number> | undefined;
   /** The waiting steps that have a due time, earliest first. */
   readonly #timed: StepRecord[] = [];
-  /** Waiting steps by the name of their event or the id of their child, and the events that none has taken. */
-  #waits: Map<string, StepRecord[]> | undefined;
-  #calls: Map<string, StepRecord[]> | undefined;
-  #events: Map<string, Arrival[]> | undefined;
+  /** Waiting steps by the names of their events, and the events that none has taken. */
+  readonly #waits = new Lists<StepRecord>();
+  readonly #events = new Lists<Arrival>();
 
   constructor(listener?: HistoryListener) {
     this.#listener = listener;
@@ -140,33 +79,81 @@ export class History {
     return this.#timed[0]?.entry.dueMs;
   }
 
+  get isFull(): boolean {
+    const { steps, entries, bytes } = this.#used;
+    return (
+      steps >= HISTORY_MAX.steps || entries >= HISTORY_MAX.entries || bytes >= HISTORY_MAX.bytes
+    );
+  }
+
   /** Whether a wait for this event would end at once. */
   hasEvent(name: string): boolean {
-    return this.#events?.has(name) === true;
+    return this.#events.get(name).length > 0;
+  }
+
+  /** How often the step has been undone or dropped, or has lost its child. Each round has its own idempotency key. */
+  roundOf(name: string): number {
+    return this.#rounds?.get(name) ?? 0;
   }
 
   /** Takes the next entry. One of an unknown kind only lets time pass. */
-  add(entry: Entry): void {
-    const { kind } = entry;
-    const endCount = this.#endCount;
+  add(entry: Entry, bytes = 0): void {
+    const { endCount } = this;
     this.length += 1;
+    if (entry.kind !== 'event') {
+      this.#used.entries += 1;
+      this.#used.bytes += bytes;
+    }
     this.#expire(entry);
-    if (entry.givenUp) this.#giveUp(entry);
-    else if (kind === 'run' || kind === 'sleep' || kind === 'wait' || kind === 'call')
-      this.#step(entry);
-    else if (kind === 'event') this.#event(entry);
-    else if (kind === 'child') this.#child(entry);
-    else if (kind === 'cancel') this.#cancel(entry);
-    else if (kind === 'failure') this.#failedSteps = entry.final ? undefined : entry.steps?.slice();
-    else if (kind === 'retry') this.#retry();
+    this.#apply(entry);
     this.#expire(entry);
-    this.hasJustEnded = this.#endCount > endCount;
+    this.hasJustEnded = this.endCount > endCount;
+  }
+
+  #apply(entry: Entry): void {
+    switch (entry.kind) {
+      case 'run':
+      case 'sleep':
+      case 'wait':
+      case 'call':
+        return entry.givenUp ? this.#giveUp(entry) : this.#step(entry);
+      case 'start':
+        return this.#start(entry);
+      case 'undo':
+        return this.#undo(entry);
+      case 'event':
+        return this.#event(entry);
+      case 'child':
+        return this.#child(entry);
+      case 'cancel':
+        return this.#cancel(entry);
+      case 'failure':
+        return this.#failure(entry);
+      case 'retry':
+        return this.#retry(entry);
+      case 'blocked':
+        return this.#block(entry);
+      case 'abort':
+        this.abort ??= entry;
+        break;
+      case 'cancelCalls':
+        this.areCallsCancelled = true;
+        break;
+      case 'interrupt':
+        this.interrupt = entry;
+        this.revision += 1;
+        break;
+      case 'input':
+        this.input ??= entry;
+        break;
+      case 'timer':
+    }
   }
 
   #expire(entry: Entry): void {
     while (this.#timed.length > 0 && this.dueMs! <= entry.clockMs) {
       const record = this.#timed[0]!;
-      if (record.kind !== 'run') this.#end(record, entry, undefined);
+      if (record.kind === 'sleep' || record.kind === 'wait') this.#end(record, entry, undefined);
       else {
         this.#stopWaiting(record);
         this.#listener?.onStep(record);
@@ -174,40 +161,109 @@ export class History {
     }
   }
 
-  #step(entry: Entry): void {
+  /** The record of a step that a worker writes to. */
+  #recordOf(entry: Entry): StepRecord {
     let record = this.steps.get(entry.name!);
-    if (record === undefined) this.steps.set(entry.name!, (record = new StepRecord(entry)));
+    if (record === undefined)
+      this.steps.set(entry.name!, (record = new StepRecord(entry, this.length)));
+    this.lingerMs = this.blockedCount = 0;
+    this.#failedSteps = this.blocked = undefined;
+    if (entry.cancellable === false && !record.isSpared) {
+      record.isSpared = true;
+      if (!entry.undo) this.#guard(record);
+    }
+    return record;
+  }
+
+  #start(entry: Entry): void {
+    const record = this.#recordOf(entry);
+    if (record.undoState === 'done') record.position = this.length;
+    if (entry.undo) this.#owe(record);
+    this.#listener?.onStep(record);
+  }
+
+  #step(entry: Entry): void {
+    const record = this.#recordOf(entry);
+    const { kind, input } = entry;
+    if (kind !== 'run' || entry.dueMs === undefined) this.#used.steps += 1;
+    if (input !== undefined && !this.callsByInput.get(input).includes(record))
+      this.callsByInput.add(input, record);
+    if (entry.cancelled) record.cancellation = this.cancellation;
+    if (kind === 'call') this.areCallsCancelled = false;
+    this.#attempt(record, entry);
+  }
+
+  #undo(entry: Entry): void {
+    const step = this.owed.findLast(({ name }) => name === entry.name);
+    if (step === undefined) return;
+    this.blocked = undefined;
+    this.#attempt((step.undo ??= new StepRecord(entry, this.length)), entry);
+    if (step.undo.state !== 'completed') return;
+    this.owed.splice(this.owed.lastIndexOf(step), 1);
+    step.undoState = entry.skipped ? 'skipped' : 'done';
+    if (step.isDropped) return;
+    this.#nextRound(step);
+    if (step.state === 'undoing') this.#end(step, step.entry, undefined, step.error);
+    else if (step.end === undefined) {
+      this.#stopWaiting(step);
+      this.#listener?.onStep(step);
+    }
+  }
+
+  #attempt(record: StepRecord, entry: Entry): void {
+    const { kind } = entry;
     this.#stopWaiting(record);
-    this.lingerMs = 0;
-    this.#failedSteps = undefined;
     record.entry = entry;
     record.attempts += 1;
     const error = (entry.error ?? undefined) as StepFailure | undefined;
-    if (entry.cancelled) record.cancellation = this.cancellation;
-    if (entry.kind === 'run' ? entry.dueMs === undefined : error !== undefined)
+    if (kind === 'run' || kind === 'undo' ? entry.dueMs === undefined : error !== undefined)
       return this.#end(record, entry, entry.result, error);
-    const early = entry.kind === 'wait' ? take(this.#events, entry.event!) : undefined;
-    if (early !== undefined) return this.#take(record, entry, early);
+    const early = kind === 'wait' ? this.#oldestOf(eventsOf(entry)) : undefined;
+    if (early !== undefined) {
+      this.#events.remove(early.event, early);
+      return this.#take(record, entry, early);
+    }
     record.state = 'waiting';
     record.error = error;
     if (error !== undefined && !entry.postponed) record.failures += 1;
-    if (entry.kind === 'wait') put((this.#waits ??= new Map()), entry.event!, record);
-    if (entry.kind === 'call') put((this.#calls ??= new Map()), entry.job!, record);
+    if (kind === 'wait') for (const event of eventsOf(entry)) this.#waits.add(event, record);
+    if (kind === 'call') this.openCalls.add(entry.job!, record);
     if (entry.dueMs !== undefined) insertSorted(this.#timed, record, dueMsOf);
     this.#listener?.onStep(record);
   }
 
+  #owe(record: StepRecord): void {
+    if (record.undoState === 'owed') return;
+    record.undoState = 'owed';
+    record.undo = undefined;
+    insertSorted(this.owed, record, positionOf);
+  }
+
+  /** A step with an undo is no compensation. */
+  #guard(record: StepRecord | undefined): void {
+    if (record?.isAction && record.undoState === undefined && !record.entry.undo)
+      this.#listener?.onGuard(record);
+  }
+
+  #nextRound({ name }: StepRecord): void {
+    (this.#rounds ??= new Map()).set(name, this.roundOf(name) + 1);
+  }
+
+  #oldestOf(events: readonly string[]): Arrival | undefined {
+    const firsts = events.flatMap((it) => this.#events.get(it)[0] ?? []);
+    return firsts.toSorted((a, b) => a.position - b.position)[0];
+  }
+
   #event(entry: Entry): void {
-    if (entry.event === WAKE_EVENT) this.lingerMs = Math.min(Number(entry.data), LINGER_MS_MAX);
-    else this.#offer(entry, { position: this.length, data: entry.data ?? null });
+    const { event, data = null } = entry;
+    if (event === WAKE_EVENT) this.lingerMs = Math.min(Number(data), LINGER_MS_MAX);
+    else this.#offer(entry, { position: this.length, event: event!, data });
   }
 
   #offer(entry: Entry, arrival: Arrival): void {
-    const record = this.#waits?.get(entry.event!)?.[0];
-    const kept = this.#events?.get(entry.event!);
-    if (record !== undefined) this.#take(record, entry, arrival);
-    else if (kept !== undefined) insertSorted(kept, arrival, ({ position }) => position);
-    else (this.#events ??= new Map()).set(entry.event!, [arrival]);
+    const record = this.#waits.get(arrival.event)[0];
+    if (record === undefined) this.#events.add(arrival.event, arrival, positionOf);
+    else this.#take(record, entry, arrival);
   }
 
   #take(record: StepRecord, entry: Entry, arrival: Arrival): void {
@@ -217,11 +273,11 @@ export class History {
 
   /** It ends the wait, also for a second time, unless a timeout or a cancellation was faster. */
   #giveUp(entry: Entry): void {
-    let record = this.steps.get(entry.name!);
-    if (record === undefined) this.steps.set(entry.name!, (record = new StepRecord(entry)));
+    const record = this.#recordOf(entry);
     const { taken, end } = record;
-    if (end !== undefined && taken === undefined) return this.#listener?.onStep(record);
+    if (end !== undefined && taken === undefined) return;
     this.#stopWaiting(record);
+    this.revision += 1;
     record.entry = entry;
     record.taken = undefined;
     this.#end(record, entry, undefined);
@@ -230,11 +286,13 @@ export class History {
 
   #child(entry: Entry): void {
     const error = entry.state === 'completed' ? undefined : failureOfChild(entry);
-    for (const record of this.#calls?.get(entry.job!)?.slice() ?? []) {
-      record.isChildFailed = entry.state === 'failed';
+    for (const record of this.openCalls.get(entry.job!).slice()) {
+      record.isChildFailed = entry.state === 'failed' && !entry.final;
       // The code has ended, so it has not seen this failure.
-      if (record.isChildFailed) this.#failedSteps?.push(record.name);
-      this.#end(record, entry, entry.result, error);
+      if (entry.state === 'failed') this.#failedSteps?.push(record.name);
+      if (error === undefined) record.cancellation = undefined;
+      if (error === undefined && record.entry.undo) this.#owe(record);
+      this.#end(record, entry, entry.result, record.cancellation?.error ?? error);
     }
   }
 
@@ -249,41 +307,74 @@ export class History {
     const cancellation = { error, rejected, lastCompleted: this.#lastCompleted };
     this.cancellation = cancellation;
     for (const record of rejected) {
+      const { kind, input, shared } = record.entry;
       record.cancellation = cancellation;
-      this.#end(record, entry, undefined, error);
+      // Release 0.7.0 has stored no input, and its code has gone on without the child's end.
+      if (kind !== 'call' || input === undefined || shared)
+        this.#end(record, entry, undefined, error);
     }
     this.#listener?.onCancel(cancellation);
   }
 
-  #retry(): void {
+  #failure({ steps, final, last }: Entry): void {
+    this.#failedSteps = final ? undefined : steps?.slice();
+    this.lastBeforeThrow = last;
+    if (last !== undefined) this.#guard(this.steps.get(last));
+  }
+
+  /** An undo that has failed for good gets one more attempt whenever its job is tried again. */
+  #block(entry: Entry): void {
+    this.blocked = entry;
+    this.blockedCount += 1;
+    for (const { undo } of this.owed) if (undo?.state === 'failed') undo.state = 'due';
+  }
+
+  #retry({ force }: Entry): void {
     for (const name of this.#failedSteps ?? []) {
       const record = this.steps.get(name);
-      if (record === undefined || record.state === 'waiting') continue;
+      if (record?.end === undefined || name === this.interrupt?.name) continue;
+      if (record.entry.kind === 'call' && !record.isChildFailed) this.#nextRound(record);
       Object.assign(record, { state: 'due', failures: 0 });
       record.end = record.result = record.taken = undefined;
     }
+    if (force) for (const name of this.blocked?.steps ?? []) this.#drop(this.steps.get(name));
+    if (this.#failedSteps !== undefined) this.interrupt = undefined;
     this.#failedSteps = undefined;
-    this.retryCount += 1;
+    this.blockedCount = 0;
+    this.revision += 1;
+  }
+
+  #drop(record: StepRecord | undefined): void {
+    if (record === undefined) return;
+    this.#stopWaiting(record);
+    this.#nextRound(record);
+    this.steps.delete(record.name);
+    record.isDropped = true;
+    this.#listener?.onDrop(record);
   }
 
   #end(record: StepRecord, entry: Entry, result: unknown, error?: StepFailure): void {
     this.#stopWaiting(record);
-    record.state = error === undefined ? 'completed' : 'failed';
     record.result = result;
     record.error = error;
-    record.end = entry;
-    record.order = this.#endCount++;
-    if (error === undefined) this.#lastCompleted = record;
+    if (error !== undefined && record.undoState === 'owed' && record.cancellation === undefined)
+      record.state = 'undoing';
+    else {
+      record.state = error === undefined ? 'completed' : 'failed';
+      record.end = entry;
+      record.order = this.endCount++;
+      if (error === undefined && record.kind !== 'undo') this.#lastCompleted = record;
+    }
     this.#listener?.onStep(record);
   }
 
   #stopWaiting(record: StepRecord): void {
     if (record.state !== 'waiting') return;
-    const { kind, dueMs, event, job } = record.entry;
+    const { entry } = record;
     record.state = 'due';
-    if (dueMs !== undefined) this.#timed.splice(this.#timed.indexOf(record), 1);
-    if (kind === 'wait') take(this.#waits, event!, record);
-    if (kind === 'call') take(this.#calls, job!, record);
+    if (entry.dueMs !== undefined) this.#timed.splice(this.#timed.indexOf(record), 1);
+    if (entry.kind === 'wait') for (const it of eventsOf(entry)) this.#waits.remove(it, record);
+    if (entry.kind === 'call') this.openCalls.remove(entry.job!, record);
   }
 }
 
@@ -291,28 +382,8 @@ function dueMsOf({ entry }: StepRecord): number {
   return entry.dueMs!;
 }
 
-/** Inserts behind the items with the same rank. */
-export function insertSorted<T>(list: T[], item: T, rankOf: (item: T) => number): void {
-  const rank = rankOf(item);
-  let from = 0;
-  for (let to = list.length; from < to;) {
-    const middle = (from + to) >> 1;
-    if (rankOf(list[middle]!) <= rank) from = middle + 1;
-    else to = middle;
-  }
-  if (from === list.length) list.push(item);
-  else list.splice(from, 0, item);
-}
-
-function put<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  if (lists.get(key)?.push(item) === undefined) lists.set(key, [item]);
-}
-
-/** Removes an item, by default the oldest. No list stays empty. */
-function take<T>(lists: Map<string, T[]> | undefined, key: string, item?: T): T | undefined {
-  const list = lists?.get(key);
-  if (list?.length === 1) lists!.delete(key);
-  return list?.splice(item === undefined ? 0 : list.indexOf(item), 1)[0];
+function positionOf({ position }: { readonly position: number }): number {
+  return position;
 }
 
 /** A failed job's error starts with `Name: ` or `Name [code]: `, if a worker of tasks has written it. */

@@ -31,7 +31,7 @@ export interface DeliveredJob {
   readonly traceContext: MessageHeaders | undefined;
 }
 
-/** Nothing was stored, because an entry is too large or is a call that cannot be made. */
+/** Nothing was stored, because the history is full, or an entry is too large or is a call that cannot be made. */
 export interface Refusal {
   readonly status: 'refused';
   readonly code: string;
@@ -41,11 +41,32 @@ export interface Refusal {
 /** What a request comes to. */
 export type Exchanged = StepsResponse | Refusal;
 
+/** The main thread, which ends a thread at a timeout, and must then know where its code was. */
+export interface Supervisor {
+  begin(step: string, isCancellable: boolean, timeoutMs: number | undefined): void;
+  end(step: string): void;
+  deliver(step: string): void;
+  /** Code goes on that nobody waits for, so the thread must end with this delivery. */
+  leaveBehind(): void;
+}
+
+/** How an earlier thread of the same delivery has ended. */
+export interface Crash<Thrown = Error> {
+  readonly error: Thrown;
+  /** The steps whose next attempt fails with the error. */
+  readonly steps: Set<string>;
+  /** Set if no step was running: the one whose outcome the code had got last. */
+  readonly hang: { readonly after: string | undefined } | undefined;
+}
+
 /** What lasts as long as one delivery. */
 export interface Port {
   readonly job: DeliveredJob;
   readonly isStopping: boolean;
   listener: AttemptListener | undefined;
+  readonly supervisor?: Supervisor;
+  readonly crash?: Crash | undefined;
+  leaseMs(): number;
   /** A refusal that is not due to one entry rejects, with the error that ends the attempt. */
   exchange(request: StepsRequest): Promise<Exchanged>;
   /** Waits until it is known whether the lease still holds. Undefined when that is known now. */
@@ -53,8 +74,8 @@ export interface Port {
   progress(value: unknown): PromiseLike<void>;
   /** Creates the queue of a child. */
   prepare(policy: Policy): Promise<void> | undefined;
-  /** Logs the failure of a step's attempt, and pauses what it asks for. Never rejects. */
-  report(step: string, error: unknown): Promise<void>;
+  /** Logs the failure of a step's attempt, and pauses what it asks for. Without a step, the job is blocked. Never rejects. */
+  report(step: string | undefined, error: unknown): Promise<void>;
   /** Runs an attempt at a step inside a span. */
   readonly trace: ((step: string, attempt: number, call: () => unknown) => unknown) | undefined;
 }

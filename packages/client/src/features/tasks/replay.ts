@@ -1,175 +1,127 @@
 // Matches the steps that a task's code asks for with its history. It decides which step starts, which one the code
 // sees next, and which one a cancellation rejects. It has no clock and no I/O.
 
-import { chainOf } from '../../consume/failure.ts';
-import { History, insertSorted } from './history.ts';
-import type {
-  Cancellation,
-  Draft,
-  Entry,
-  HistoryListener,
-  StepFailure,
-  StepKind,
-  StepRecord,
-} from './history.ts';
-import { StepPromise, Waits } from './waits.ts';
-import type { Wait } from './waits.ts';
+import { eventsOf } from './entries.ts';
+import type { Draft, StepFailure, StepKind } from './entries.ts';
+import { History, HISTORY_MAX } from './history.ts';
+import type { HistoryListener } from './history.ts';
+import { Names } from './names.ts';
+import { Reactions } from './reactions.ts';
+import { insertSorted, StepRecord } from './record.ts';
+import type { Cancellation } from './record.ts';
+import { StepError } from './step-error.ts';
+import { mismatch, Step } from './step.ts';
+import type { Asked, Block } from './step.ts';
+import { Undos } from './undos.ts';
+import { Waits } from './waits.ts';
 
-/**
- * A step has failed for good, or its job was cancelled. It has the `name`, `message` and `code` of the original error,
- * in the first run and in every replay.
- *
- * @example
- * catch (error) {
- *   if (error instanceof StepError && error.code === 'job_cancelled') await step.run('refund', refund);
- *   throw error;
- * }
- */
-export class StepError extends Error {
-  /** `job_cancelled` or `job_deadline` after a cancellation. */
-  readonly code: string | number | undefined;
-  /** The name of the step. Undefined in the reason of a signal. */
-  readonly step: string | undefined;
+const FULL: StepFailure = {
+  name: 'StepError',
+  code: 'history_full',
+  message: `the history of a job may have at most ${HISTORY_MAX.steps} steps, ${HISTORY_MAX.entries} entries and ${HISTORY_MAX.bytes} bytes: move a part of the work to child jobs`,
+};
 
-  constructor({ name, message, code, stack }: StepFailure, step?: string) {
-    super(message);
-    this.name = name;
-    this.code = code;
-    this.step = step;
-    if (stack !== undefined) this.stack = stack;
-  }
-}
-
-/** A step that the code has asked for. */
-export class Step {
-  readonly name: string;
-  readonly kind: StepKind;
-  /** Begins an attempt, which leads to {@link Replay.write}. */
-  readonly start: (step: Step) => void;
-  readonly isCancellable: boolean;
-  readonly promise: StepPromise;
-  resolve!: (result: unknown) => void;
-  reject!: (error: unknown) => void;
-  /** It stands between the step of a wait and the code. */
-  wait: Wait | undefined;
-  record: StepRecord | undefined;
-  /** It fails the step, unless an attempt that is running succeeds. */
-  cancellation: Cancellation | undefined;
-  /** The entry that waits to be stored, and its JSON. */
-  draft: Draft | undefined;
-  text = '';
-
-  constructor(name: string, kind: StepKind, start: Step['start'], isCancellable: boolean) {
-    this.isCancellable = isCancellable;
-    this.name = name;
-    this.kind = kind;
-    this.start = start;
-    this.promise = new StepPromise((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
-  }
-
-  get isGivenUp(): boolean {
-    return (this.draft?.givenUp ?? this.record?.entry.givenUp) === true;
-  }
-}
-
-/** What a step is asked for with, beside its kind and name. */
-export interface Asked {
-  readonly start: Step['start'];
-  readonly isCancellable?: boolean | undefined;
-  readonly wait?: Wait;
-}
-
-function orderOf({ record }: Step): number {
-  return record!.order;
-}
-
-/** A loop that tries a step again after each failure must not outlast a cancellation. */
-function callsForCompensation({ record, isCancellable }: Step): boolean {
-  return isCancellable && record!.error !== undefined && record!.cancellation === undefined;
-}
+/** Code that asks for so many steps ignores their refusals. */
+const ASKS_MAX = 10 * HISTORY_MAX.steps;
 
 /** One run of a task's code. */
 export class Replay implements HistoryListener {
   readonly history: History = new History(this);
+  readonly names: Names = new Names(this.history);
+  readonly undos: Undos = new Undos(this.history);
   readonly waits: Waits = new Waits();
-  /** Whether other code has put back an event that this run has got. */
-  isStale = false;
+  readonly reactions: Reactions = new Reactions();
   /** The steps that have to be started, and those that have a draft. */
   readonly due = new Set<Step>();
   readonly drafted = new Set<Step>();
   /** The steps whose outcome the code has not got, by name. */
   readonly open = new Map<string, Step>();
   /** Those of them that have ended, in the order of the history. */
-  readonly #ended: Step[] = [];
-  /** For every name so far: the highest count that it has got. */
-  readonly #counts = new Map<string, number>();
-  /** The steps whose outcome the code has got since it last asked for one. */
-  #latest: Step[] = [];
-  /** A step that had failed before, and whose promise the code has come to since then. */
-  #revisited: Step | undefined;
-  /** The cancellation that the code has reacted to. Further steps compensate, and are not rejected. */
-  #answered: Cancellation | undefined;
-  /** Whether the code is reacting to the failure of a step that was no compensation. */
-  #isCompensating = false;
-  readonly #withheld: string | undefined;
+  readonly ended: Step[] = [];
+  /** The calls that have no name yet, since their inputs differ from the stored ones. */
+  unnamed: Step[] = [];
+  /** The stored steps that may have been compensations, and that the code has not reached. No step starts before it has. */
+  readonly guards = new Set<StepRecord>();
+  block: Block | undefined;
+  /** The runs and calls that the code has asked for last, and has got last. */
+  lastAction: Step | undefined;
+  lastDelivered: string | undefined;
+  /** The code gets no outcome while a call is being submitted, or a race could end the job before that. */
+  readonly #submitting = new Set<Step>();
+  /** The failures that the code gets, although the history does not have them. */
+  #unstored: Map<string, StepRecord> | undefined;
 
-  /** @param withheld the name of a step whose outcome the code never gets. */
-  constructor(withheld?: string) {
-    this.#withheld = withheld;
-  }
-
-  /** Whether the code has asked for no step since it last got an outcome. */
-  get isSilent(): boolean {
-    return this.#latest.length > 0;
-  }
-
-  /** Throws if the history has a step of another kind under this name, or if an event could get lost. */
+  /** Throws if the code cannot be stopped in another way. */
   ask(kind: StepKind, given: string, asked: Asked): Step {
-    const { start, wait } = asked;
-    if (this.#revisited !== undefined) this.#latest.push(this.#revisited);
-    this.#revisited = undefined;
-    if (this.#latest.length > 0) {
-      // A rejection may have gone to the loser of a race, so it counts only if this step directly follows it.
-      this.#answered = this.#latest.at(-1)!.record!.cancellation ?? this.#answered;
-      this.#isCompensating = this.#latest.some(callsForCompensation);
-      this.#latest = [];
-    }
-    const { isCancellable = !(this.#isCompensating && (kind === 'run' || kind === 'call')) } =
-      asked;
-    const step = new Step(this.#uniqueName(given), kind, start, isCancellable);
-    const record = this.history.steps.get(step.name);
-    this.open.set(step.name, step);
-    if (record !== undefined && record.kind !== kind)
-      throw new Error(
-        `the step "${step.name}" is stored as a ${record.kind}, and is now a ${kind}: give the new step another name`,
-      );
-    if (!wait?.isListenedTo) this.waits.onAsk();
-    if (wait !== undefined) {
-      this.waits.add(wait, step.name);
-      step.wait = wait;
-      wait.step = step;
-    }
-    const { cancellation } = this.history;
-    if (cancellation !== undefined && isCancellable && this.#rejects(cancellation, kind))
-      step.cancellation = cancellation;
-    if (record === undefined) this.due.add(step);
-    else this.onStep(record);
+    if (this.names.count >= ASKS_MAX) throw new StepError(FULL);
+    const isCompensating = this.reactions.onAsk() && (kind === 'run' || kind === 'call');
+    const step = new Step(given, kind, asked, asked.isCancellable ?? !isCompensating);
+    const block = this.names.use(step, this.open);
+    this.waits.onAsk(step);
+    if (this.names.assign(step, false)) this.#open(step, block);
+    else this.unnamed.push(step);
     return step;
+  }
+
+  /** The code has done all that it can. */
+  onSettled(): void {
+    this.waits.turn += 1;
+    if (this.unnamed.length === 0) return;
+    this.unnamed = this.unnamed.filter((step) => {
+      const isNamed = this.names.assign(step, true);
+      if (isNamed) this.#open(step, undefined);
+      return !isNamed;
+    });
+  }
+
+  /** Whether the code waits for a step. */
+  get isWaiting(): boolean {
+    return this.open.size + this.unnamed.length > 0;
+  }
+
+  /** Whether all that it waits for is up to the broker. */
+  get isIdle(): boolean {
+    const hasWork = this.due.size + this.unnamed.length > 0 || this.undos.isDue;
+    return this.open.size > 0 && !hasWork && (this.block ?? this.history.abort) === undefined;
+  }
+
+  /** The outcome that the code gets for a name. */
+  recordOf(name: string): StepRecord | undefined {
+    return this.#unstored?.get(name) ?? this.history.steps.get(name);
+  }
+
+  /** Whether a step of {@link due} may be started, or at least be rejected. */
+  mayStart(step: Step): boolean {
+    if (this.history.abort !== undefined || this.block !== undefined) return false;
+    return this.guards.size === 0 || step.cancellation !== undefined;
   }
 
   /** Takes a step from {@link due}, and starts or rejects it. */
   start(step: Step): void {
+    const { name, record, refusal, isCancellable } = step;
     this.due.delete(step);
-    if (step.cancellation === undefined) step.start(step);
-    else this.#reject(step);
+    if (step.cancellation !== undefined) this.#reject(step);
+    else if (refusal !== undefined) {
+      const message = `the step "${step.given}" is refused: ${refusal}`;
+      this.fail(step, { name: 'NonRetryableError', message, code: 'step_refused' });
+    } else if (record !== undefined && isCancellable && this.history.isFull) this.fail(step, FULL);
+    else if (step.needsStart)
+      this.write(step, {
+        kind: 'start',
+        name,
+        ...(step.asked.undo && { undo: true }),
+        ...(!isCancellable && { cancellable: false }),
+        ...(name !== step.given && { checked: true }),
+      });
+    else {
+      if (step.kind === 'call') this.#submitting.add(step);
+      step.asked.start(step);
+    }
   }
 
   /** Queues the entry of an attempt. */
   write(step: Step, draft: Draft, text: string = JSON.stringify(draft)): void {
-    if (step.record?.end !== undefined) return;
+    if (step.record?.end !== undefined && step.kind !== 'undo') return;
     step.draft = draft;
     step.text = text;
     this.drafted.add(step);
@@ -179,30 +131,24 @@ export class Replay implements HistoryListener {
 
   /** Queues a failure that no retry follows. */
   fail(step: Step, error: StepFailure, more?: Partial<Draft>): void {
-    const { name, kind } = step;
-    this.write(step, { kind: 'run', name, error, ...(kind !== 'run' && { of: kind }), ...more });
+    const { name, kind, record } = step;
+    const isUnstarted = step.asked.undo !== undefined && record === undefined;
+    this.write(step, {
+      kind: kind === 'undo' ? kind : 'run',
+      name,
+      error,
+      ...(kind !== 'run' && kind !== 'undo' && { of: kind }),
+      ...(name !== step.given && { checked: true }),
+      ...(isUnstarted && { unstarted: true }),
+      ...more,
+    });
   }
 
-  /** Queues the entries that give up lost waits. They go first, so that events keep their order. */
-  giveUpLostWaits(): void {
-    // An earlier run may have returned to such a wait.
-    if (this.waits.count < 2 || this.canDeliver) return;
-    const lost = this.waits.inTheWay() as Step[];
-    if (lost.length === 0) return;
-    const all = [...lost, ...this.drafted];
-    for (const step of lost) {
-      const { name, wait } = step;
-      step.draft = { kind: 'run', name, of: 'wait', event: wait!.event, givenUp: true };
-      step.text = JSON.stringify(step.draft);
-      this.due.delete(step);
-    }
-    this.drafted.clear();
-    for (const step of all) this.drafted.add(step);
-  }
-
-  /** Whether {@link deliver} has a step. */
+  /** Whether {@link deliver} has a step. After an abort, the code goes on only to reach its undos. */
   get canDeliver(): boolean {
-    return this.#ended.length > 0;
+    if (this.ended.length === 0) return false;
+    if (this.history.abort !== undefined) return this.undos.unreached !== undefined;
+    return this.block === undefined && this.#submitting.size === 0;
   }
 
   /**
@@ -210,90 +156,41 @@ export class Replay implements HistoryListener {
    * reacted to the previous one, so that a race has the same winner in every run.
    */
   deliver(): StepRecord {
-    const step = this.#ended.shift()!;
+    const step = this.ended.shift()!;
     const record = step.record!;
     this.open.delete(step.name);
-    this.#revisited = undefined;
-    if (record.entry.givenUp) step.wait!.offer(undefined);
-    else if (record.error === undefined) step.resolve(record.result);
+    this.lastDelivered = step.name;
+    this.reactions.onDeliver(step);
+    if (step.kind === 'wait') this.waits.onDeliver(step);
+    if (record.error === undefined) step.resolve(record.result);
     else {
       // The code may await this step later, or never.
       step.promise.catch(() => {});
-      step.promise.onRead = () => (this.#revisited = step);
+      step.promise.onRead = () => this.reactions.onRead(step);
       step.reject(new StepError(record.error, step.name));
     }
-    if (!record.entry.givenUp) this.#latest.push(step);
     return record;
   }
 
   /** Whether a draft only makes its step wait. */
-  isWait({ kind, delayMs, event }: Draft): boolean {
-    if (kind === 'wait') return delayMs !== 0 && !this.history.hasEvent(event!);
-    return kind === 'call' || (delayMs ?? 0) > 0;
-  }
-
-  /**
-   * What to send for the code's result. The broker completes a cancelled job that has one, so a job whose steps have all
-   * run always has one, and a job that was interrupted has none.
-   */
-  reported(result: unknown): unknown {
-    const { steps, cancellation } = this.history;
-    if (steps.size === 0) return cancellation === undefined ? result : undefined;
-    const isInterrupted =
-      ((this.#revisited ?? this.#latest.at(-1))?.record!.cancellation ?? this.#answered) !==
-      undefined;
-    return isInterrupted ? undefined : (result ?? null);
-  }
-
-  /** What an error that has ended the code says about the steps. */
-  blame(error: unknown): {
-    isCancellation: boolean;
-    isOfStep: boolean;
-    failure: Draft | undefined;
-  } {
-    const { steps, cancellation } = this.history;
-    const causes = chainOf(error).filter((it) => it instanceof StepError);
-    const records = causes.flatMap(({ step }) => steps.get(step ?? '') ?? []);
-    const blamed = records.filter((it) => it.cancellation === undefined);
-    const latest = new Set([...this.#latest, ...this.#ended].map(({ record }) => record!));
-    const failed = [...latest].filter((it) => it.error && it.cancellation === undefined);
-    const names = [...new Set([...blamed, ...failed])].map(({ name }) => name);
-    const final = blamed.some((it) => !latest.has(it));
-    const isAborted = cancellation !== undefined && (causes.length > 0 || steps.size === 0);
-    return {
-      isCancellation: blamed.length === 0 && (isAborted || records.length > 0),
-      isOfStep: blamed.length > 0,
-      failure: names.length > 0 ? { kind: 'failure', steps: names, final } : undefined,
-    };
-  }
-
-  /** Adds the drafts that the broker has stored as they were sent. */
-  confirm(drafts: readonly Draft[], clockMs: number): void {
-    for (const draft of drafts) {
-      const dueMs = draft.delayMs === undefined ? undefined : clockMs + draft.delayMs;
-      this.history.add(Object.assign(draft, { clockMs, dueMs }) as Entry);
-    }
+  isWait(draft: Draft): boolean {
+    const { kind, delayMs } = draft;
+    if (kind !== 'wait') return kind === 'call' || (delayMs ?? 0) > 0;
+    return delayMs !== 0 && !eventsOf(draft).some((it) => this.history.hasEvent(it));
   }
 
   onStep(record: StepRecord): void {
-    const { name, entry } = record;
-    const step = this.open.get(name) ?? (entry.givenUp && (this.waits.stepNamed(name) as Step));
-    if (step === undefined && entry.givenUp && this.#counts.has(name)) this.isStale = true;
-    if (step?.kind !== record.kind) return;
+    const step = record.kind === 'undo' ? this.undos.onStored(record) : this.open.get(record.name);
+    if (step?.kind !== record.kind || this.#unstored?.has(record.name)) return;
     step.record = record;
-    if (!step.draft?.givenUp || (record.end !== undefined && record.taken === undefined)) {
-      step.draft = undefined;
-      this.drafted.delete(step);
-    }
-    if (entry.givenUp) {
-      // It may have ended before, with an event.
-      if (this.#ended.includes(step)) this.#ended.splice(this.#ended.indexOf(step), 1);
-      this.open.set(name, step);
-    }
+    step.draft = undefined;
+    this.drafted.delete(step);
+    if (step.kind === 'undo') return;
+    this.#submitting.delete(step);
     if (record.state === 'due') this.due.add(step);
     else this.due.delete(step);
-    if (record.end !== undefined && name !== this.#withheld)
-      insertSorted(this.#ended, step, orderOf);
+    if (record.state === 'undoing') this.undos.onFailed(record);
+    if (record.end !== undefined) insertSorted(this.ended, step, orderOf);
   }
 
   onCancel(cancellation: Cancellation): void {
@@ -306,12 +203,75 @@ export class Replay implements HistoryListener {
     }
   }
 
+  onGuard(record: StepRecord): void {
+    if (!this.names.has(record.name)) this.guards.add(record);
+  }
+
+  onDrop(record: StepRecord): void {
+    this.guards.delete(record);
+  }
+
+  /** Rejects a step that ignores its cancellation. */
+  leaveBehind(step: Step): void {
+    if (step.cancellation !== undefined) this.#reject(step);
+  }
+
+  #open(step: Step, ambiguity: Block | undefined): void {
+    const { history } = this;
+    const { cancellation, interrupt } = history;
+    const { name, kind, isCancellable } = step;
+    const record = history.steps.get(name);
+    const block = ambiguity ?? (record && mismatchOf(step, record));
+    this.open.set(name, step);
+    if (block !== undefined) {
+      if (cancellation !== undefined) this.#failUnstored(step, cancellation.error, cancellation);
+      else if (history.abort === undefined) this.block ??= block;
+      return;
+    }
+    if (step.asked.undo !== undefined) this.undos.add(step);
+    if (kind === 'run' || kind === 'call') this.lastAction = step;
+    if (cancellation !== undefined && isCancellable && this.#rejects(cancellation, kind))
+      step.cancellation = cancellation;
+    if (record === undefined) {
+      const isFull = history.isFull || this.names.count > HISTORY_MAX.steps;
+      if (!isFull || !isCancellable) this.due.add(step);
+      else
+        this.#failUnstored(step, (step.cancellation ?? { error: FULL }).error, step.cancellation);
+      return;
+    }
+    this.guards.delete(record);
+    if (record.entry.givenUp) return this.waits.forget(step);
+    if (name === interrupt?.name) {
+      const error = interrupt.error as StepFailure;
+      const cause = error.code === cancellation?.error.code ? cancellation : undefined;
+      return this.#failUnstored(step, error, cause, record.order);
+    }
+    this.onStep(record);
+    // A deploy has changed the events of a wait.
+    const isListening = record.state === 'waiting' && kind === 'wait';
+    if (isListening && String(eventsOf(record.entry)) !== String(step.asked.events))
+      this.due.add(step);
+  }
+
+  #failUnstored(
+    step: Step,
+    error: StepFailure,
+    cancellation: Cancellation | undefined,
+    order = this.history.endCount - 0.5,
+  ): void {
+    const end = { kind: step.kind, name: step.name, clockMs: 0 };
+    const failed = { state: 'failed', error, cancellation, order, end };
+    step.record = Object.assign(new StepRecord(end, this.history.length), failed);
+    (this.#unstored ??= new Map()).set(step.name, step.record);
+    insertSorted(this.ended, step, orderOf);
+  }
+
   /** A step that a deploy has added before stored ones must run, or the code could not undo those. */
-  #rejects(cancellation: Cancellation, kind: StepKind): boolean {
-    if (cancellation === this.#answered) return false;
+  #rejects(cancellation: Cancellation, kind: Step['kind']): boolean {
+    if (cancellation === this.reactions.answered) return false;
     const { lastCompleted, rejected } = cancellation;
     const isAhead = (record: StepRecord | undefined): boolean =>
-      record !== undefined && !this.#counts.has(record.name);
+      record !== undefined && !this.names.has(record.name);
     return (
       kind === 'sleep' || kind === 'wait' || !isAhead(lastCompleted) || !rejected.some(isAhead)
     );
@@ -320,14 +280,23 @@ export class Replay implements HistoryListener {
   #reject(step: Step): void {
     this.fail(step, step.cancellation!.error, { cancelled: true });
   }
+}
 
-  #uniqueName(given: string): string {
-    let count = this.#counts.get(given) ?? 0;
-    let name: string;
-    do name = (count += 1) === 1 ? given : `${given}#${count}`;
-    while (this.#counts.has(name));
-    if (count > 1) this.#counts.set(name, 1);
-    this.#counts.set(given, count);
-    return name;
-  }
+function orderOf({ record }: Step): number {
+  return record!.order;
+}
+
+function mismatchOf({ name, kind, asked }: Step, record: StepRecord): Block | undefined {
+  const cure = 'roll back, and give the new step another name';
+  if (record.kind !== kind)
+    return mismatch(
+      name,
+      `the step "${name}" is stored as a ${record.kind}, and is now a ${kind}: ${cure}`,
+    );
+  const event = record.taken?.event;
+  if (event === undefined || asked.events!.includes(event)) return undefined;
+  return mismatch(
+    name,
+    `the step "${name}" has got the event "${event}", for which it no longer waits: ${cure}`,
+  );
 }

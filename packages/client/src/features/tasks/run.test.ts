@@ -3,13 +3,13 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ackOf, GIVE_BACK, NonRetryableError } from '../../consume/failure.ts';
+import { ackOf } from '../../consume/failure.ts';
 import { NODE_PLATFORM } from '../../platform/node-platform.ts';
 import { WEB_PLATFORM } from '../../platform/platform.ts';
 import { SUSPENDED } from '../jobs/attempt.ts';
 import { definitionOf } from './definition.ts';
-import { StepError } from './replay.ts';
 import { Runs } from './runs.ts';
+import { StepError } from './step-error.ts';
 import { event, task } from './task.ts';
 import { timelineOf } from './timeline.ts';
 
@@ -18,7 +18,7 @@ const signal = event('signal');
 const nth = (n) => (n === 0 ? signal : event(`signal ${n}`));
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 const never = new Promise(() => {});
-const WORKER_KINDS = ['run', 'sleep', 'wait', 'call', 'failure'];
+const BROKER_KINDS = ['event', 'child', 'timer', 'retry'];
 
 /** The broker's side of one job. A child ends after `ms`, and fails if it `fails`. */
 class MemoryJob {
@@ -48,7 +48,7 @@ class MemoryJob {
       return { status, length: this.entries.length, clockMs: this.clockMs, entries };
     };
     if (this.suspension) return respond('suspended', true);
-    const isBehind = unseen.some(({ kind }) => kind === 'cancel' || WORKER_KINDS.includes(kind));
+    const isBehind = unseen.some(({ kind }) => !BROKER_KINDS.includes(kind));
     if (isBehind && texts.length > 0) return respond('behind', true);
     const sent = texts.map((text) => JSON.parse(text));
     for (const entry of sent) {
@@ -102,7 +102,8 @@ async function play(
     const worker = { isDead: false, runs: undefined };
     const onCall = (name) => {
       const latest = job.entries.findLast((it) => it.name === name || it.kind === 'retry');
-      if (!worker.isDead && latest?.name && latest.delayMs === undefined) repeats.push(name);
+      if (!worker.isDead && latest?.kind === 'run' && latest.delayMs === undefined)
+        repeats.push(name);
     };
     const options = { retries: 2, backoff: 10, run: codeOf(lifeCount++, onCall) };
     worker.runs = new Runs([definitionOf('', task('t', options))], {
@@ -142,8 +143,7 @@ async function play(
     );
     const end = await Promise.race([delivery, killed.promise]);
     expect(repeats).toEqual([]);
-    // A first delivery is given back if it has to replay.
-    if (end.error?.endsWith(GIVE_BACK.message) && !port.job.hasHistory) continue;
+    if (job.entries.at(-1)?.kind === 'blocked') return { result: 'blocked' };
     if (end.result !== SUSPENDED) return end;
     if (job.suspension && !job.wake()) return { result: 'waits for ever' };
   }
@@ -191,8 +191,10 @@ function codeOf(root, { seen = [], isSlow = false, world = { isHealed: false } }
       const own = [];
       seen.push(own);
       let waitCount = 0;
+      let runCount = 0;
       const leaf = ({ op, name, ms, failures }) => {
-        const label = `${op} ${name}`;
+        // The name of a run may not repeat beside other steps.
+        const label = op === 'run' ? `run ${name} ${(runCount += 1)}` : `${op} ${name}`;
         if (op === 'sleep') return step.sleep(label, ms);
         // These waits are inside functions, so each needs an event of its own.
         if (op === 'wait') return step.waitForEvent(label, nth(waitCount++), { timeout: ms });
@@ -258,7 +260,9 @@ test('every run sees the same outcomes in the same order, whenever steps end or 
         fc.pre(job.entries.some(({ name }) => name));
         expect(end.result).not.toBe('waits for ever');
         expect(await play(job, codeOf(root, { seen, isSlow: true }))).toEqual(end);
-        for (const own of seen) expect(own).toEqual(seen.at(-1).slice(0, own.length));
+        // After an abort, a replay ends as soon as it has reached its undos.
+        const longest = seen.toSorted((a, b) => a.length - b.length).at(-1);
+        for (const own of seen) expect(own).toEqual(longest.slice(0, own.length));
       },
     ),
   ));
@@ -295,16 +299,10 @@ const nap = (step) => step.sleep('nap', 7);
 
 /** Each takes {@link COUNT} events. `remind` is a step during which events arrive. */
 const LISTENERS = {
-  async 'a race in a loop'(step, remind, wait) {
+  async 'a timeout in a loop'(_step, remind, wait) {
     for (const got = []; ; await remind()) {
-      const data = await Promise.race([wait(), nap(step)]);
+      const data = await wait({ timeout: 7 });
       if (data !== undefined && got.push(data) === COUNT) return got;
-    }
-  },
-  async 'a race with a mapped sleep first'(step, remind, wait) {
-    for (const got = []; ; await remind()) {
-      const data = await Promise.any([nap(step).then(() => 'late'), wait()]);
-      if (data !== 'late' && got.push(data) === COUNT) return got;
     }
   },
   async 'a wait that is awaited later'(_step, remind, wait) {
@@ -314,79 +312,24 @@ const LISTENERS = {
       if (got.push(await early) === COUNT) return got;
     }
   },
-  async 'a kept promise'(step, remind, wait) {
-    for (let got = [], kept = wait(); ; await remind()) {
-      const data = await Promise.race([kept, nap(step)]);
-      if (data !== undefined && got.push(data) === COUNT) return got;
-      if (data !== undefined) kept = wait();
-    }
-  },
-  async 'a race that has ended before it begins'(step, remind, wait) {
-    const [lost, over] = [wait(), nap(step)];
-    await over;
-    await remind();
-    await Promise.race([over, lost]);
-    return [await wait(), await wait(), await wait()];
-  },
-  async 'all of two waits, after a race'(step, remind, wait) {
-    const first = await Promise.race([wait(), nap(step)]);
-    await remind();
-    const two = await Promise.all([wait(), wait()]);
-    return first === undefined ? [...two, await wait()] : [first, ...two];
-  },
-  async 'a return to a wait that was given up'(step, remind, wait) {
-    const kept = wait();
-    const first = await Promise.race([kept, nap(step)]);
-    await remind();
-    const two = [await wait(), await wait()];
-    return first === undefined ? [...two, await kept] : [await kept, ...two];
-  },
-  async 'a race of two waits'(_step, remind, wait) {
-    const [one, two] = [wait(), wait()];
-    const first = await Promise.race([one, two]);
-    await remind();
-    return [first, await wait(), await wait()];
-  },
-  async 'a loop over all() of a wait and two steps'(step, remind, wait) {
+  async 'all() of a wait and a step'(_step, remind, wait) {
     const got = [];
-    const twoSteps = () => remind().then(() => nap(step));
-    while (got.length < COUNT) got.push((await Promise.all([wait(), twoSteps()]))[0]);
-    return got;
-  },
-  async 'all with a step that fails'(step, remind, wait) {
-    const failing = step.run('no', () => Promise.reject(new Error('no')), { retries: 0 });
-    await failing.catch((it) => it.code && Promise.reject(it));
-    await Promise.all([failing, wait()]).catch(() => {});
-    await remind();
-    return Promise.all([wait(), wait(), wait()]);
-  },
-};
-
-/** After a failure of `all()`, a wait inside a function is a hidden race. So these are never cancelled. */
-const WRAPPED = {
-  async 'a loop over all() of branches that end with a wait'(step, remind, wait) {
-    const got = await step.run('list', () => []);
-    const branch = async (last) => {
-      await remind();
-      return await last();
-    };
-    const other = () => nap(step).then(() => step.waitForEvent('other', nth(1), { timeout: 3 }));
-    // It changes the result of a step, which no other replay may see.
-    while (got.length < COUNT) got.push((await Promise.all([branch(wait), branch(other)]))[0]);
+    while (got.length < COUNT) got.push((await Promise.all([wait(), remind()]))[0]);
     return got;
   },
 };
 
 /** The steps of a listener. Its reminder lets 5 ms pass. */
 function listening(job, listen, given = signal) {
-  return (life) =>
+  return () =>
     (_, { step }) => {
+      let count = 0;
       const remind = () =>
-        step.run('remind', () => {
+        step.run(`remind ${(count += 1)}`, () => {
           job.clockMs += 5;
           while (job.future[0]?.atMs <= job.clockMs) job.append(job.future.shift().entry);
         });
-      return listen(step, remind, () => step.waitForEvent('approval', given), life);
+      return listen(step, remind, (options) => step.waitForEvent('approval', given, options));
     };
 }
 
@@ -394,108 +337,118 @@ const arrivals = fc
   .array(ms, { minLength: COUNT, maxLength: COUNT })
   .map((it) => it.toSorted((a, b) => a - b));
 
-test.each(Object.keys({ ...LISTENERS, ...WRAPPED }))(
-  'each event is given once and in order with %s',
-  (form) =>
-    check(
-      fc.asyncProperty(
-        arrivals,
-        disturbances(),
-        fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
-        fc.constantFrom(signal, checked),
-        async (times, disturbed, platform, given) => {
-          const job = jobWith(times);
-          const listen = LISTENERS[form] ?? WRAPPED[form];
-          // A loop that has lost an event would never end.
-          const code = listening(
-            job,
-            (...args) => Promise.race([listen(...args), args[0].sleep('end', 500)]),
-            given,
-          );
-          expect(await play(job, code, { ...disturbed, platform })).toEqual({ result: [0, 1, 2] });
-          expect(await play(job, code)).toEqual({ result: [0, 1, 2] });
-        },
-      ),
-      40,
-    ),
-);
-
-const DROPPING = LISTENERS['a loop over all() of a wait and two steps'];
-
-test('replays agree on lost waits, whenever the job is cancelled', () =>
+test.each(Object.keys(LISTENERS))('each event is given once and in order with %s', (form) =>
   check(
     fc.asyncProperty(
-      fc.constantFrom(...Object.values(LISTENERS)),
       arrivals,
-      disturbances('cancel'),
-      async (listen, times, disturbed) => {
+      disturbances(),
+      fc.constantFrom(NODE_PLATFORM, WEB_PLATFORM),
+      fc.constantFrom(signal, checked),
+      async (times, disturbed, platform, given) => {
         const job = jobWith(times);
-        const code = listening(job, (step, ...rest) =>
-          listen(step, ...rest).catch(async ({ errors, code = errors[0].code }) => {
-            const last = await step.waitForEvent('last', signal, { timeout: 50 });
-            throw new NonRetryableError(`${code} ${last}`);
-          }),
+        const listen = LISTENERS[form];
+        // A loop that has lost an event would never end.
+        const code = listening(
+          job,
+          (...args) => Promise.race([listen(...args), args[0].sleep('end', 500)]),
+          given,
         );
-        const end = await play(job, code, disturbed);
-        // This all() can fail after its wait has got an event. The code never sees that event, so the next wait is refused.
-        const dropsEvent = listen === DROPPING && job.entries.some(({ kind }) => kind === 'event');
-        const error = dropsEvent ? /job_canc|has lost a race/ : /job_canc/;
-        expect(end.result ?? end.error).toBeOneOf([[0, 1, 2], expect.stringMatching(error)]);
-        expect(await play(job, code)).toEqual(end);
+        expect(await play(job, code, { ...disturbed, platform })).toEqual({ result: [0, 1, 2] });
+        expect(await play(job, code)).toEqual({ result: [0, 1, 2] });
       },
     ),
-    150,
-    [[DROPPING, [6, 6, 6], { faults: [undefined, undefined, 'cancel'], turns: [] }]],
-  ));
-
-/** With these, the old version gives up a wait whose event a kept run of the new one has got. */
-const KILLS = [undefined, ...Array(4).fill('kill after'), 'kill before', 'kill after'];
-
-test('a deploy that adds or removes the race loses no event', () =>
-  check(
-    fc.asyncProperty(arrivals, disturbances(), fc.nat(1), async (times, disturbed, first) => {
-      const job = jobWith(times);
-      const forms = [LISTENERS['a race in a loop'], LISTENERS['a wait that is awaited later']];
-      const listen = (step, remind, wait, life) =>
-        forms[life < 2 ? first : 1 - first](step, remind, wait);
-      // While both versions run, the old one may take a later event past a wait that has lost in the new one.
-      const { result } = await play(job, listening(job, listen), disturbed);
-      expect(result.toSorted((a, b) => a - b)).toEqual([0, 1, 2]);
-    }),
-    150,
-    [[[7, 24, 35], { faults: KILLS, turns: [0, 0, 0, 0, 0, 0, 0, 0, 1] }, 0]],
-  ));
+    40,
+  ),
+);
 
 test.each([
+  ['nothing', (step, wait) => [wait(), nap(step)]],
   ['then()', (step, wait) => [wait().then((it) => it), nap(step)]],
   ['finally()', (step, wait) => [wait().finally(() => {}), nap(step)]],
   ['a function around the wait', (step, wait) => [(async () => await wait())(), nap(step)]],
   ['a function around the sleep', (step, wait) => [wait(), (async () => await nap(step))()]],
   ['all() inside it', (step, wait) => [Promise.all([wait(), Promise.resolve()]), nap(step)]],
-])('a race that is hidden by %s fails the job with the cure', async (_name, members) => {
-  for (const atMs of [10, 30]) {
-    const job = jobWith([atMs]);
-    const listen = async (step, remind, wait) => {
-      for (let i = 0; i < 9; i += 1, await remind()) await Promise.race(members(step, wait));
+])(
+  'a second wait after a race, hidden by %s, fails the job with the cure',
+  async (_name, members) => {
+    for (const atMs of [10, 30]) {
+      const job = jobWith([atMs]);
+      const listen = async (step, remind, wait) => {
+        for (let i = 0; i < 9; i += 1, await remind()) await Promise.race(members(step, wait));
+      };
+      expect(await play(job, listening(job, listen))).toEqual({
+        status: 'dlq',
+        error: expect.stringMatching(/"approval" is refused: the earlier wait "approval".*timeout/),
+      });
+    }
+  },
+);
+
+test.each([[[0, 0]], [[10, 20]]])(
+  'two open waits for one event are refused, with events at %j',
+  async (times) => {
+    const job = jobWith(times);
+    const listen = (step, _remind, wait) => nap(step).then(() => Promise.all([wait(), wait()]));
+    expect((await play(job, listening(job, listen))).error).toContain(
+      'Parallel branches need an event each',
+    );
+  },
+);
+
+const old = (name, more = {}) => ({ kind: 'run', name, ...more });
+
+test('the repeated names and the lost waits that release 0.7.0 has stored go on', async () => {
+  const job = new MemoryJob();
+  const entries = [
+    ...[1, 2].map((n) => old(n === 1 ? 'n' : `n#${n}`, { result: n })),
+    { kind: 'wait', name: 'w', event: 'signal' },
+    old('quick'),
+    { kind: 'event', event: 'signal', data: 'yes' },
+    old('w', { of: 'wait', event: 'signal', givenUp: true }),
+    { kind: 'wait', name: 'w#2', event: 'signal' },
+  ];
+  for (const entry of entries) job.append(entry);
+  const code =
+    () =>
+    async (_, { step }) => {
+      const numbers = await Promise.all([1, 2, 3].map((n) => step.run('n', () => n)));
+      await Promise.race([step.waitForEvent('w', signal), step.run('quick', () => {})]);
+      return [...numbers, await step.waitForEvent('w', signal)];
     };
-    expect(await play(job, listening(job, listen))).toEqual({
-      status: 'dlq',
-      error: expect.stringMatching(/"approval#2".*"approval".*timeout/),
-    });
-  }
+  expect(await play(job, code)).toEqual({ result: [1, 2, 3, 'yes'] });
 });
+
+test.each([0, 1, 300])(
+  'outside Node, a step inside a step is refused after %d awaits',
+  async (count) => {
+    const code =
+      () =>
+      (_, { step }) =>
+        step.run('outer', async () => {
+          for (let i = 0; i < count; i += 1) await Promise.resolve();
+          return step.run('inner', () => 1);
+        });
+    const { error } = await play(new MemoryJob(), code, { platform: WEB_PLATFORM });
+    expect(error).toContain('it is inside another step');
+  },
+);
 
 test('a parallel branch may wait again if a step follows its wait', async () => {
   const job = jobWith([3, 40, 80]);
   const listen = async (step, _remind, wait) => {
     const branch = async () => {
       const data = await wait();
-      return step.run('note', () => data);
+      return step.run(`note ${data}`, () => data);
     };
     const got = [];
     while (got.length < COUNT)
       got.push(
-        (await Promise.all([branch(), step.run('other', () => 0).then(() => nap(step))]))[0],
+        (
+          await Promise.all([
+            branch(),
+            step.run(`other ${got.length}`, () => 0).then(() => nap(step)),
+          ])
+        )[0],
       );
     return got;
   };

@@ -1,24 +1,34 @@
-// Runs a task's code for one job: stores its steps, hands it their outcomes, and suspends the job when it only waits.
+// Runs a task's code for one job: starts its steps, stores them, hands it their outcomes, and does what ending.ts decides.
 // A run may last for several deliveries. Between them it is only memory.
 
-import { ackOf, GIVE_BACK, NonRetryableError, taskFailure } from '../../consume/failure.ts';
+import {
+  GIVE_BACK,
+  NonRetryableError,
+  RetryLaterError,
+  taskFailure,
+} from '../../consume/failure.ts';
 import { handlerTimeout, UNWIND_MS } from '../../consume/handler-context.ts';
 import type { AttemptListener } from '../../consume/handler-context.ts';
 import { messageOf, QueenError } from '../../errors.ts';
-import { stringifyExact } from '../../input/exact-json.ts';
-import type { StandardSchema } from '../../input/schema.ts';
 import { SUSPENDED, TICK_MS } from '../jobs/attempt.ts';
-import { parseWith } from './definition.ts';
+import { StepAttempt } from './attempt.ts';
+import type { StepHost } from './attempt.ts';
+import { Context } from './context.ts';
 import type { Definition } from './definition.ts';
-import type { Cancellation, Draft, Entry, StepKind } from './history.ts';
+import { afterHang, nextAction } from './ending.ts';
+import type { Action, Outcome } from './ending.ts';
+import type { Draft, StepKind } from './entries.ts';
+import { check, copyOf, noteOf, withChanges } from './input.ts';
+import type { InputNote } from './input.ts';
+import { Journal } from './journal.ts';
+import type { Writing } from './journal.ts';
 import type { DeliveredJob, Exchanged, Port, Refusal, Runtime } from './port.ts';
-import { copyOf, needsEvent } from './probe.ts';
-import { Replay, StepError } from './replay.ts';
-import type { Asked, Step } from './replay.ts';
-import { StepAttempt, StepMethods } from './steps.ts';
-import type { StepHost } from './steps.ts';
-import type { Steps, TaskContext } from './types.ts';
-import { hiddenRace } from './waits.ts';
+import type { Cancellation } from './record.ts';
+import { Replay } from './replay.ts';
+import { StepError } from './step-error.ts';
+import { mismatch } from './step.ts';
+import type { Asked, Block, Step } from './step.ts';
+import { nestedStep } from './steps.ts';
 
 /** Bounds of the entries of one request. A longer entry is sent alone. */
 const ENTRIES_MAX = 1000;
@@ -27,10 +37,20 @@ const LENGTH_MAX = 512 * 1024;
 /** A job whose code may be busy with something other than steps is looked at once more after this time. */
 const RECHECK_MS = 60_000;
 
+/** A blocked job is tried again after {@link RECHECK_MS}, and then after twice as long each time. */
+const BLOCKED_MS_MAX = 3_600_000;
+
 /** What a delivery resolves with if the run in memory does not fit the history any more. */
 export const STALE = Symbol('stale');
 
-type Outcome = { readonly result: unknown } | { readonly error: unknown };
+/** Why the code may not go on. It does not see that, except in its signals. */
+interface Halt {
+  readonly error: unknown;
+  /** Whether the code is no longer waited for. */
+  isOver: boolean;
+  /** Set if the code hangs or has crashed outside its steps: the step whose outcome it has got last. */
+  readonly hang?: { readonly after: string | undefined } | undefined;
+}
 
 /** One call of a task's code. */
 export class Run implements StepHost, AttemptListener {
@@ -38,29 +58,28 @@ export class Run implements StepHost, AttemptListener {
   readonly idempotencyKey: string;
   readonly definition: Definition;
   readonly runtime: Runtime;
-  readonly replay = new Replay();
+  readonly replay: Replay = new Replay();
+  readonly journal: Journal = new Journal(this.replay.history);
+  readonly inside: symbol = Symbol('inside');
   /** Undefined between deliveries. */
   port: Port | undefined;
   attempt = 1;
-  /** The length of its entries as JSON. */
-  size = 0;
   readonly #running = new Set<StepAttempt>();
   readonly #advance = this.#onSettled.bind(this);
   #delivery: PromiseWithResolvers<unknown> | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
-  /** The delivery whose input the code has got, while it lasts, and that input as it was before. */
-  #firstPort: Port | undefined;
-  #inputCopy: { readonly input: unknown } | undefined;
-  /** How the code has ended. */
+  /** It is stored with the first step. */
+  #inputNote: InputNote | undefined;
   #outcome: Outcome | undefined;
-  /** Why the code may not go on. It does not see that, except in its signals. */
-  #halt: { readonly error: unknown; isOver: boolean } | undefined;
+  #halt: Halt | undefined;
   /** While the history is loaded or the job may be suspended, no step starts or ends. */
   #request: 'plain' | 'exclusive' | undefined;
   /** The code has blocked the process, so the lease may have ended. */
   #doubt: Promise<void> | undefined;
   #isSettling = false;
+  /** Whether the code has just been called or has got an outcome, and has not done all that it can. */
+  #isCodesTurn = false;
   /** It is halved after each refusal, until the step that causes it is sent alone. */
   #entriesMax = ENTRIES_MAX;
   /** Whether the code has asked for a step or has ended since the latest request to suspend. */
@@ -68,11 +87,8 @@ export class Run implements StepHost, AttemptListener {
   #mayWake = false;
   #deliveredAtMs = 0;
   #tickCount = 0;
-  /** It resolves at the next tick, or at a halt. */
-  #tick: PromiseWithResolvers<void> | undefined;
-  #clockMs = 0;
-  /** That of its first response. In another epoch, its entries may not be those of the job. */
-  #epoch: number | undefined;
+  /** The ticks since the code of a cancelled job has last gone on. */
+  #stalledTicks = 0;
   #cancelLimit: (() => void) | undefined;
 
   constructor({ id, idempotencyKey = id }: DeliveredJob, definition: Definition, runtime: Runtime) {
@@ -86,12 +102,16 @@ export class Run implements StepHost, AttemptListener {
     return (this.#controller ??= new AbortController()).signal;
   }
 
+  get clockMs(): number {
+    return this.journal.clockMs;
+  }
+
   /** Settles like a job's handler, or resolves with {@link SUSPENDED} or {@link STALE}. */
   deliver(port: Port): Promise<unknown> {
     const { promise } = (this.#delivery = Promise.withResolvers());
     this.port = port;
     this.attempt = port.job.attempt;
-    this.#tickCount = 0;
+    this.#tickCount = this.#stalledTicks = 0;
     this.#mayWake = false;
     this.#deliveredAtMs = this.runtime.limits.now();
     port.listener = this;
@@ -101,46 +121,25 @@ export class Run implements StepHost, AttemptListener {
   }
 
   ask(kind: StepKind, name: string, asked: Asked): Step | undefined {
+    const { isScopeAsync } = this.runtime;
+    if (!isScopeAsync && !this.#isCodesTurn && this.#running.size > 0) throw nestedStep();
     if (this.#outcome !== undefined) return undefined;
     this.#hasMoved = true;
     this.#settle();
-    try {
-      const step = this.replay.ask(kind, name, asked);
-      if (this.port !== undefined && this.port.job.key === undefined)
-        throw new Error(
-          `the step "${name}" needs a job, and this is a plain message: send it with queen.submit()`,
-        );
-      if (this.replay.due.has(step)) this.#start(step);
-      return step;
-    } catch (error) {
-      this.#stop(new NonRetryableError(messageOf(error)));
+    if (this.port !== undefined && this.port.job.key === undefined) {
+      const text = `the step "${name}" needs a job, and this is a plain message: send it with queen.submit()`;
+      this.#stop(new NonRetryableError(text));
       return undefined;
     }
-  }
-
-  async clearSuspects(step: Step, write: () => void): Promise<void> {
-    const [port, { event, suspects }] = [this.port!, step.wait!];
-    // A job that has begun without a history has kept no copy of its input. Its next delivery will.
-    if (port === this.#firstPort && this.#inputCopy === undefined) return this.#stop(GIVE_BACK);
-    const attempt = new StepAttempt(this.idempotencyKey, step);
-    const lastTick = this.#tickCount + RECHECK_MS / TICK_MS;
-    const nextTick = async (): Promise<boolean> => {
-      if (this.#halt === undefined) await (this.#tick ??= Promise.withResolvers()).promise;
-      return this.#halt === undefined && this.#tickCount < lastTick;
-    };
-    this.begin(attempt);
     try {
-      const input = port === this.#firstPort ? this.#inputCopy!.input : port.job.input;
-      for (const name of suspects.splice(0)) {
-        const isUsed = await needsEvent(this, port, copyOf(input), { name, event }, nextTick);
-        if (isUsed !== true)
-          throw isUsed === undefined ? GIVE_BACK : hiddenRace(step.name, event, name);
-      }
-      write();
+      const step = this.replay.ask(kind, name, asked);
+      // Without an asynchronous scope, only its own turn tells a step's function from the code.
+      if (isScopeAsync && this.replay.due.has(step)) this.#start(step);
+      return step;
     } catch (error) {
-      this.#stop(error);
+      this.#outcome = { error: new NonRetryableError(messageOf(error), { cause: error }) };
+      return undefined;
     }
-    this.end(attempt);
   }
 
   begin(attempt: StepAttempt): void {
@@ -155,64 +154,93 @@ export class Run implements StepHost, AttemptListener {
 
   /** Only a request tells of a cancellation, an event or the time. */
   onTick(): void {
+    const { history, open } = this.replay;
     this.#tickCount += 1;
-    this.#tick?.resolve();
-    this.#tick = undefined;
+    if (history.cancellation && ++this.#stalledTicks * TICK_MS >= this.port!.leaseMs())
+      this.#leaveBehind(history.cancellation);
     if (this.#request !== undefined || this.#halt !== undefined) return;
-    if (this.#tickCount % 2 === 0 || this.replay.open.size > this.#running.size) void this.#send();
+    if (this.#tickCount % 2 === 0 || open.size > this.#running.size) void this.#send();
   }
 
   onAbort(reason: Error): void {
+    this.journal.isLost = true;
     this.#stop(GIVE_BACK, reason);
   }
 
   async #load(port: Port): Promise<void> {
     const { history } = this.replay;
-    const { length, retryCount } = history;
-    const response = await this.#exchange([], [], 'exclusive');
+    const { length, revision } = history;
+    const response = await this.#exchange({ drafts: [], texts: [], suspend: false }, 'exclusive');
     this.#endRequest();
     if (response === undefined || response.status === 'refused' || this.#halt !== undefined) {
       this.#halt!.isOver = true;
+    } else if (port.crash?.hang !== undefined) {
+      this.#halt = { error: port.crash.error, isOver: true, hang: port.crash.hang };
     } else if (!this.#hasBegun) {
       // A first step may have been cut off, and must be compensated. Code that takes only its input has none.
       const isCutOff = history.cancellation !== undefined && history.steps.size === 0;
       if (isCutOff) this.#onCancel(history.cancellation);
       if (isCutOff && this.definition.run!.length === 1) this.#outcome = { result: undefined };
       else void this.#call(port.job.input);
-    } else if (response.length < length || history.retryCount > retryCount || this.replay.isStale) {
+    } else if (response.length < length || history.revision > revision) {
       this.#detach().resolve(STALE);
     }
   }
 
   async #call(given: unknown): Promise<void> {
     const { input, output, run } = this.definition;
+    const { history } = this.replay;
     this.#hasBegun = true;
-    this.#firstPort = this.port;
     this.#startLimit();
     const context = new Context(this);
     try {
-      if (this.port!.job.hasHistory) this.#inputCopy = { input: copyOf(given) };
-      const parsed = input === undefined ? given : await check('input', input, given);
+      const changes = history.input?.changes;
+      const parsed = changes
+        ? withChanges(given, changes)
+        : input
+          ? await this.#check(given)
+          : given;
+      this.#isCodesTurn = true;
       const result = await run!(parsed, context);
-      this.#outcome = { result: output ? await check('result', output, result) : result };
+      this.#outcome ??= { result: output ? await check('result', output, result) : result };
       if (this.#running.size > 0) this.#callOff(new QueenError('job_ended', 'the job has ended'));
     } catch (error) {
-      this.#outcome = { error };
+      this.#outcome ??= { error };
     }
     this.#hasMoved = true;
     this.#endLimit();
     this.#proceed();
   }
 
+  /** Once a job has steps, only its code may end it. */
+  async #check(given: unknown): Promise<unknown> {
+    const { replay } = this;
+    try {
+      // A validator may change what it gets.
+      const parsed = await check('input', this.definition.input!, copyOf(given));
+      if (replay.history.input === undefined) this.#inputNote = noteOf(given, parsed);
+      return parsed;
+    } catch (error) {
+      if (replay.history.steps.size > 0 && error instanceof NonRetryableError)
+        replay.block = mismatch(undefined, `${error.message}: roll back`);
+      throw error;
+    }
+  }
+
   #start(step: Step): void {
     if (this.port === undefined || this.#request === 'exclusive' || this.#halt) return;
-    if (step.kind !== 'run') return this.replay.start(step);
-    if (this.port.isStopping || this.#doubt !== undefined) return;
-    this.#doubt = this.port.confirm?.()?.then(() => {
+    if (!this.replay.mayStart(step) || this.#inputNote?.isUrgent) return;
+    if (step.kind !== 'run' || this.#mayRun()) this.replay.start(step);
+  }
+
+  /** Whether a function may start now. */
+  #mayRun(): boolean {
+    if (this.port!.isStopping || this.#doubt !== undefined) return false;
+    this.#doubt = this.port!.confirm?.()?.then(() => {
       this.#doubt = undefined;
       this.#settle();
     });
-    if (this.#doubt === undefined) this.replay.start(step);
+    return this.#doubt === undefined;
   }
 
   /** Goes on once the code has done all that it can do now. */
@@ -224,20 +252,36 @@ export class Run implements StepHost, AttemptListener {
 
   #onSettled(): void {
     const { replay } = this;
-    this.#isSettling = false;
-    replay.waits.turn += 1;
+    this.#isSettling = this.#isCodesTurn = false;
+    replay.onSettled();
     const isLive = this.port !== undefined && this.#request !== 'exclusive';
     if (isLive && (this.#outcome ?? this.#halt) === undefined) {
+      const runningCount = this.#running.size;
       for (const step of replay.due) this.#start(step);
+      this.#undoFailed();
+      if (!this.runtime.isScopeAsync && this.#running.size > runningCount) return this.#settle();
       if (replay.canDeliver) {
         this.#startLimit();
-        const { cancellation } = replay.deliver();
+        this.#stalledTicks = 0;
+        this.#isCodesTurn = true;
+        const { name, cancellation } = replay.deliver();
+        this.port!.supervisor?.deliver(name);
         if (cancellation !== undefined) this.#abort(new StepError(cancellation.error));
         return this.#settle();
       }
-      if (replay.open.size > 0) this.#endLimit();
+      if (replay.isWaiting) this.#endLimit();
     }
     this.#proceed();
+  }
+
+  /** A step that has failed for good is undone before the code sees its error. */
+  #undoFailed(): void {
+    const { replay } = this;
+    const { undos, history } = replay;
+    const { failed } = undos;
+    if (failed === undefined || (undos.current ?? history.abort) !== undefined) return;
+    replay.block ??= undos.blockOf(failed);
+    if (replay.block === undefined && undos.isDue && this.#mayRun()) undos.start(failed);
   }
 
   /** Sends what is due, or ends the delivery. */
@@ -245,34 +289,95 @@ export class Run implements StepHost, AttemptListener {
     const { replay, port } = this;
     if (port === undefined) return this.#wake();
     if (this.#request !== undefined) return;
-    const isEnding = (this.#outcome ?? this.#halt) !== undefined;
+    const halt = this.#halt;
+    const isEnding = (this.#outcome ?? halt) !== undefined;
     if (isEnding)
-      for (const step of replay.drafted)
-        if (step.draft!.kind !== 'run') replay.drafted.delete(step);
-    if (replay.drafted.size > 0) return void this.#send();
+      for (const step of replay.drafted) if (!isResult(step.draft!)) replay.drafted.delete(step);
+    const isNoteDue = !isEnding && this.#inputNote?.isUrgent === true && replay.due.size > 0;
+    if (replay.drafted.size > 0 || isNoteDue) return void this.#send();
     if (this.#running.size > 0 || this.#doubt !== undefined) return;
-    if (this.#outcome !== undefined || (this.#halt && (this.#halt.isOver || replay.open.size > 0)))
-      void this.#finish(port);
-    else if (replay.due.size > 0) this.#detach().reject(GIVE_BACK);
+    if (halt !== undefined) {
+      if (this.#outcome !== undefined || halt.isOver || replay.isWaiting) this.#finishHalted(halt);
+      return;
+    }
+    if (this.#isSettling && !isEnding) return;
+    const action = nextAction(replay, this.#outcome, port.job.isLastAttempt);
+    if (action !== undefined) void this.#act(action);
+    else if (replay.history.abort !== undefined) return;
+    else if (replay.due.size > 0 || replay.undos.isDue) this.#detach().reject(GIVE_BACK);
     else if (this.#isIdle) void this.#send();
+  }
+
+  #finishHalted({ error, hang }: Halt): void {
+    const { replay } = this;
+    const { isLastAttempt } = this.port!.job;
+    // After a lost lease, the broker may still accept the result.
+    const action =
+      error === GIVE_BACK && this.#outcome ? nextAction(replay, this.#outcome, false) : undefined;
+    if (action?.kind === 'complete') void this.#act(action);
+    else if (hang !== undefined && (isLastAttempt || replay.history.cancellation !== undefined))
+      void this.#act(afterHang(replay, error, hang.after));
+    else this.#detach().reject(taskFailure(error));
+  }
+
+  async #act(action: Action): Promise<void> {
+    const halt = this.#halt;
+    switch (action.kind) {
+      case 'complete':
+        return this.#detach().resolve(action.result);
+      case 'suspend':
+        return this.#send(true);
+      case 'undo':
+        if (this.#mayRun()) this.replay.undos.start(action.record);
+        else if (this.#doubt === undefined) this.#detach().reject(GIVE_BACK);
+        return;
+      case 'block':
+        return this.#block(action.block);
+      case 'write': {
+        const response = await this.#write(action.drafts);
+        if (response?.status === 'refused')
+          this.#stop(new RetryLaterError(RECHECK_MS, response.message));
+        // Code that hangs is of no further use, and its job goes on in another delivery.
+        if (halt !== undefined && response?.status !== 'behind')
+          return this.#detach().reject(GIVE_BACK);
+        return this.#endRequest();
+      }
+      case 'fail': {
+        const { error, isFinal, failure } = action;
+        if (failure !== undefined) while ((await this.#write([failure]))?.status === 'behind');
+        const later = this.#halt === halt ? undefined : this.#halt;
+        this.#detach().reject(later ? taskFailure(later.error) : taskFailure(error, isFinal));
+      }
+    }
+  }
+
+  async #block(block: Block): Promise<void> {
+    const { replay } = this;
+    const delayMs = Math.min(RECHECK_MS * 2 ** replay.history.blockedCount, BLOCKED_MS_MAX);
+    replay.block = block;
+    const response = await this.#write([{ kind: 'blocked', ...block, delayMs }], true);
+    if (response?.status === 'suspended') {
+      await this.port!.report(undefined, new StepError(block.error));
+      this.#detach().resolve(SUSPENDED);
+    } else if (response?.status === 'refused')
+      this.#detach().reject(new RetryLaterError(delayMs, block.error.message));
+    else this.#detach().reject(response ? GIVE_BACK : taskFailure(this.#halt!.error));
   }
 
   /** Whether the code waits for nothing but the broker, as far as can be seen. */
   get #isIdle(): boolean {
-    const { open, due, history } = this.replay;
-    const isLingering = this.#tickCount * TICK_MS < history.lingerMs;
-    const isBusy = this.#running.size > 0 || due.size > 0 || this.#isSettling || isLingering;
-    return open.size > 0 && !isBusy && (this.#outcome ?? this.#halt) === undefined;
+    const { replay } = this;
+    const isLingering = this.#tickCount * TICK_MS < replay.history.lingerMs;
+    const isBusy = this.#running.size > 0 || this.#isSettling || isLingering;
+    return replay.isIdle && !isBusy && (this.#outcome ?? this.#halt) === undefined;
   }
 
-  async #send(): Promise<void> {
+  async #send(suspends = this.#isIdle): Promise<void> {
     const { replay } = this;
     const { history, drafted } = replay;
     const { cancellation } = history;
     const steps: Step[] = [];
-    let suspend = this.#isIdle;
-    let length = 0;
-    if ((this.#outcome ?? this.#halt) === undefined) replay.giveUpLostWaits();
+    let [suspend, length] = [suspends, 0];
     for (const step of drafted) {
       length += step.text.length;
       if (steps.length === this.#entriesMax || (length > LENGTH_MAX && steps.length > 0)) break;
@@ -281,10 +386,19 @@ export class Run implements StepHost, AttemptListener {
     }
     suspend &&= steps.length === drafted.size;
     if (suspend) this.#hasMoved = false;
-    const drafts = steps.map((it) => it.draft!);
-    const texts = steps.map((it) => it.text);
-    const response = await this.#exchange(drafts, texts, suspend ? 'exclusive' : 'plain', suspend);
+    const note = steps.length > 0 || replay.due.size > 0 ? this.#inputNote : undefined;
+    const sent = note === undefined ? steps : [note, ...steps];
+    let { dueMs } = history;
+    // The other steps may have lost a race, and then nothing would wake the job if this process ended.
+    if (suspend && !this.#outcome && replay.reactions.latest.length > 0 && history.hasJustEnded)
+      dueMs = Math.min(dueMs ?? Infinity, this.clockMs + RECHECK_MS);
+    const writing = { drafts: sent.map((it) => it.draft!), texts: sent.map((it) => it.text) };
+    const response = await this.#exchange(
+      { ...writing, dueMs, suspend },
+      suspend ? 'exclusive' : 'plain',
+    );
     this.#endRequest();
+    if (history.input !== undefined) this.#inputNote = undefined;
     if (response?.status === 'suspended') {
       this.#mayWake = true;
       return this.#detach().resolve(SUSPENDED);
@@ -293,54 +407,21 @@ export class Run implements StepHost, AttemptListener {
     if (history.cancellation !== cancellation) this.#onCancel(history.cancellation);
   }
 
-  /** Adds what the response has to the history. Undefined if the run has halted. The caller ends the request. */
-  async #exchange(
-    drafts: readonly Draft[],
-    entries: readonly string[],
-    kind: 'plain' | 'exclusive',
-    suspend = false,
-  ): Promise<Exchanged | undefined> {
-    const { replay } = this;
-    const { history } = replay;
-    const port = this.port!;
-    // A load may find the wait over already.
-    let dueMs = kind === 'exclusive' && !suspend ? undefined : history.dueMs;
-    // The other steps may have lost a race, and then nothing would wake the job if this process ended.
-    if (suspend && replay.isSilent && history.hasJustEnded)
-      dueMs = Math.min(dueMs ?? Infinity, this.#clockMs + RECHECK_MS);
+  #write(drafts: readonly Draft[], suspend = false): Promise<Exchanged | undefined> {
+    const texts = drafts.map((it) => JSON.stringify(it));
+    return this.#exchange({ drafts, texts, suspend }, 'exclusive');
+  }
+
+  /** Undefined if the run has halted. The caller ends the request. */
+  async #exchange(writing: Writing, kind: 'plain' | 'exclusive'): Promise<Exchanged | undefined> {
     this.#request = kind;
     try {
-      const response = await port.exchange({
-        from: history.length,
-        epoch: this.#epoch,
-        entries,
-        dueMs,
-        suspend,
-      });
-      if (response.status === 'refused') return response;
-      this.#epoch ??= response.epoch;
-      const isWritten = response.status === 'stored' || response.status === 'suspended';
-      if (!isWritten && response.epoch !== this.#epoch) throw GIVE_BACK;
-      this.#clockMs = response.clockMs;
-      if (response.entries !== undefined) this.#add(response.entries as Entry[]);
-      else if (isWritten) {
-        for (const text of entries) this.size += text.length;
-        replay.confirm(drafts, response.clockMs);
-      }
-      while (history.length < response.length && response.status !== 'suspended') {
-        const page = await port.exchange({ from: history.length, entries: [], suspend: false });
-        // It has no entries if those of other jobs have filled the response.
-        if (page.status === 'refused' || !page.entries || page.length <= history.length)
-          throw GIVE_BACK;
-        if (page.epoch !== this.#epoch) throw GIVE_BACK;
-        if (this.#halt?.error === GIVE_BACK && page.entries.length === 0) throw GIVE_BACK;
-        this.#add(page.entries as Entry[]);
-      }
-      return response;
+      return await this.journal.exchange(this.port!, writing);
     } catch (error) {
       this.#stop(error);
       // Results are worth another request if only a child or a wait may have been refused.
-      if (drafts.every((it) => it.kind === 'run')) replay.drafted.clear();
+      if (writing.drafts.every((it) => isResult(it) || it.kind === 'input'))
+        this.replay.drafted.clear();
       return undefined;
     }
   }
@@ -350,15 +431,14 @@ export class Run implements StepHost, AttemptListener {
     this.#settle();
   }
 
-  #add(entries: readonly Entry[]): void {
-    if (entries.length > 0) this.size += stringifyExact(entries)!.length;
-    for (const entry of entries) this.replay.history.add(entry);
-  }
-
   #onRefused(steps: readonly Step[], { code, message: cause }: Refusal): void {
     this.#entriesMax = steps.length > 1 ? steps.length >> 1 : ENTRIES_MAX;
     if (steps.length > 1) return;
-    const step = steps[0]!;
+    const step = steps[0];
+    if (step === undefined || step.kind === 'undo') {
+      this.replay.drafted.clear();
+      return this.#stop(new RetryLaterError(RECHECK_MS, cause));
+    }
     const what = step.kind === 'call' ? 'input' : 'result';
     const message =
       code === 'payload_too_large'
@@ -367,57 +447,58 @@ export class Run implements StepHost, AttemptListener {
     if (step.draft?.error === undefined)
       return this.replay.fail(step, { name: 'StepError', message, code });
     this.replay.drafted.delete(step);
-    this.#stop(new NonRetryableError(message));
+    this.#outcome = { error: Object.assign(new NonRetryableError(message), { code }) };
   }
 
   #onCancel(cancellation: Cancellation | undefined): void {
     if (cancellation === undefined) return;
     const reason = new StepError(cancellation.error);
-    for (const attempt of this.#running) StepAttempt.cancel(attempt, reason);
+    for (const it of this.#running) if (StepAttempt.stepOf(it).isCancellable) it.abort(reason);
     this.#abort(reason);
   }
 
+  /** The job goes on without the steps, or the code, that have ignored its cancellation for a lease time. */
+  #leaveBehind({ error }: Cancellation): void {
+    const { replay } = this;
+    const ignoring = [...this.#running].filter((it) => StepAttempt.stepOf(it).cancellation);
+    const isHanging = this.#running.size === 0 && !replay.isWaiting && !this.#outcome;
+    if (ignoring.length === 0 && !isHanging) return;
+    this.#stalledTicks = 0;
+    this.port!.supervisor?.leaveBehind();
+    for (const attempt of ignoring) {
+      StepAttempt.leaveBehind(attempt);
+      replay.leaveBehind(StepAttempt.stepOf(attempt));
+      this.end(attempt);
+    }
+    if (isHanging) {
+      const hang = { after: replay.lastDelivered };
+      this.#halt ??= { error: new StepError(error), isOver: true, hang };
+      this.#settle();
+    }
+  }
+
   /** No further step starts. Those that are running are asked to end, and their results are still stored. */
-  #stop(error: unknown, reason = error as Error): void {
-    this.#halt ??= { error, isOver: false };
-    this.#tick?.resolve();
-    this.#callOff(reason);
+  #stop(error: unknown, reason = error as Error, hang?: Halt['hang']): void {
+    this.#halt ??= { error, isOver: false, hang };
+    this.#callOff(reason, true);
     this.#abort(reason);
     this.#settle();
   }
 
-  #callOff(reason: Error): void {
-    for (const attempt of this.#running) StepAttempt.callOff(attempt, reason);
+  #callOff(reason: Error, withUndo = false): void {
+    for (const it of this.#running)
+      if (withUndo || StepAttempt.stepOf(it).kind !== 'undo') StepAttempt.callOff(it, reason);
   }
 
   #abort(reason: Error): void {
     (this.#controller ??= new AbortController()).abort(reason);
   }
 
-  async #finish(port: Port): Promise<void> {
-    const outcome = this.#outcome;
-    const halt = this.#halt;
-    // After a lost lease, the broker may still accept the result.
-    if (outcome && 'result' in outcome && (halt === undefined || halt.error === GIVE_BACK))
-      return this.#detach().resolve(this.replay.reported(outcome.result));
-    if (halt !== undefined) return this.#detach().reject(taskFailure(halt.error));
-    const { error } = outcome as { error: unknown };
-    const { status } = ackOf(error);
-    const { isCancellation, isOfStep, failure } = this.replay.blame(error);
-    if (isCancellation) return this.#detach().resolve(undefined);
-    const isFinal = status === 'dlq' || (status === 'failed' && isOfStep);
-    if (failure !== undefined && (isFinal || (status === 'failed' && port.job.isLastAttempt))) {
-      const texts = [JSON.stringify(failure)];
-      while ((await this.#exchange([failure], texts, 'exclusive'))?.status === 'behind');
-    }
-    this.#detach().reject(this.#halt ? taskFailure(this.#halt.error) : taskFailure(error, isFinal));
-  }
-
   #detach(): PromiseWithResolvers<unknown> {
     const delivery = this.#delivery!;
     this.#endLimit();
     this.port!.listener = undefined;
-    this.port = this.#delivery = this.#firstPort = this.#inputCopy = undefined;
+    this.port = this.#delivery = undefined;
     return delivery;
   }
 
@@ -440,7 +521,8 @@ export class Run implements StepHost, AttemptListener {
         this.#halt!.isOver = true;
         this.#settle();
       });
-      this.#stop(handlerTimeout(timeoutMs));
+      const error = handlerTimeout(timeoutMs);
+      this.#stop(error, error, { after: this.replay.lastDelivered });
     });
   }
 
@@ -450,42 +532,7 @@ export class Run implements StepHost, AttemptListener {
   }
 }
 
-/** It holds nothing of a delivery, because the code keeps it while its job is suspended. */
-class Context implements TaskContext {
-  readonly step: Steps;
-  readonly id: string;
-  readonly idempotencyKey: string;
-  readonly scheduledFor: Date | undefined;
-  readonly #run: Run;
-
-  constructor(run: Run) {
-    this.step = new StepMethods(run) as unknown as Steps;
-    this.id = run.id;
-    this.idempotencyKey = run.idempotencyKey;
-    this.scheduledFor = run.port!.job.scheduledFor;
-    this.#run = run;
-  }
-
-  get attempt(): number {
-    return this.#run.attempt;
-  }
-
-  get signal(): AbortSignal {
-    return this.#run.signal;
-  }
-
-  get progress(): TaskContext['progress'] {
-    return (value) => this.#run.port?.progress(value) ?? Promise.resolve();
-  }
-}
-
-/** A validator that throws may work next time. */
-async function check(what: string, schema: StandardSchema, value: unknown): Promise<unknown> {
-  try {
-    return await parseWith(schema, value);
-  } catch (cause) {
-    if (!(cause instanceof QueenError) || cause.code !== 'invalid_payload') throw cause;
-    const message = `the ${what} does not fit the task's schema: ${cause.message}`;
-    throw Object.assign(new NonRetryableError(message), { code: cause.code });
-  }
+/** Whether the work of an entry is done, so that it must be stored even if the run ends. */
+function isResult({ kind }: Draft): boolean {
+  return kind === 'run' || kind === 'undo';
 }

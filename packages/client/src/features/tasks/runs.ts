@@ -39,7 +39,9 @@ export class Runs {
     const run = kept?.run ?? new Run(port.job, this.#definitions.get(queue)!, this.#runtime);
     const result = await run.deliver(port);
     if (result === STALE) return this.deliver(port);
-    if (result === SUSPENDED) this.#keep(key!, run, kept?.inputLength ?? lengthOf(input));
+    // A blocked job is replayed from its start.
+    if (result === SUSPENDED && run.replay.block === undefined)
+      this.#keep(key!, run, kept?.inputLength ?? lengthOf(input));
     return result;
   }
 
@@ -55,7 +57,8 @@ export class Runs {
   }
 
   #keep(key: string, run: Run, inputLength: number): void {
-    const bytes = RUN_BYTES + inputLength + run.size + ENTRY_BYTES * run.replay.history.length;
+    const bytes =
+      RUN_BYTES + inputLength + run.journal.bytes + ENTRY_BYTES * run.replay.history.length;
     this.#take(key);
     if (bytes > BYTES_MAX) return;
     this.#kept.set(key, { run, inputLength, bytes });

@@ -1,10 +1,10 @@
-// The `step` of a task's context: reads the arguments of each step, and makes its attempts.
+// The `step` of a task's context: reads the arguments of each step, and says how it starts.
 
-import { ackOf, NonRetryableError } from '../../consume/failure.ts';
-import { withTimeout } from '../../consume/handler-context.ts';
-import { invalidArgument, isError, messageOf } from '../../errors.ts';
+import { NonRetryableError } from '../../consume/failure.ts';
+import { invalidArgument, messageOf } from '../../errors.ts';
 import { encodePayload } from '../../produce/items.ts';
-import { PRESET_RETRIES } from '../../queue/queue-defaults.ts';
+import { makeAttempt, StepAttempt } from './attempt.ts';
+import type { StepHost } from './attempt.ts';
 import {
   checkOptions,
   definitionOf,
@@ -17,11 +17,10 @@ import {
   readRetries,
   RETRY_OPTIONS,
 } from './definition.ts';
-import type { Definition, Retries } from './definition.ts';
-import type { Draft, StepFailure, StepKind } from './history.ts';
-import type { Port, Runtime } from './port.ts';
-import { StepError } from './replay.ts';
-import type { Asked, Replay, Step } from './replay.ts';
+import type { Definition } from './definition.ts';
+import type { StepKind } from './entries.ts';
+import { failureOf, StepError } from './step-error.ts';
+import type { Asked, Step } from './step.ts';
 import type {
   CallOptions,
   Duration,
@@ -30,79 +29,17 @@ import type {
   TaskEvent,
   TaskSubmitOptions,
 } from './types.ts';
-import { Wait } from './waits.ts';
 
-/** Of the message and the stack of a stored error. */
-const TEXT_LENGTH_MAX = 2048;
+const STEP_OPTIONS = [...RETRY_OPTIONS, 'cancellable', 'undo'];
 
-const STEP_OPTIONS = [...RETRY_OPTIONS, 'cancellable'];
+/** The broker's limit for one wait. */
+const EVENTS_MAX = 32;
 
 type StepFunction = (context: StepContext) => unknown;
-
-/** What the steps need of their run. */
-export interface StepHost {
-  readonly id: string;
-  readonly idempotencyKey: string;
-  readonly definition: Definition;
-  readonly runtime: Runtime;
-  readonly replay: Replay;
-  /** Defined whenever a step starts. */
-  readonly port: Port | undefined;
-  /** Undefined if the run cannot go on. */
-  ask(kind: StepKind, name: string, asked: Asked): Step | undefined;
-  /** Calls `write` if the suspects of a wait have lost no event, and otherwise ends the run. Never rejects. */
-  clearSuspects(step: Step, write: () => void): Promise<void>;
-  begin(attempt: StepAttempt): void;
-  end(attempt: StepAttempt): void;
-}
-
-/** One attempt at a step. Most never ask for the signal, so it is created on demand. */
-export class StepAttempt implements StepContext {
-  readonly attempt: number;
-  readonly #jobKey: string;
-  readonly #step: Step;
-  #controller: AbortController | undefined;
-  #isCalledOff = false;
-
-  constructor(jobKey: string, step: Step) {
-    this.#jobKey = jobKey;
-    this.#step = step;
-    this.attempt = (step.record?.attempts ?? 0) + 1;
-  }
-
-  /** Aborts the signal. A failure then says nothing about the step, and is not stored. */
-  static callOff(attempt: StepAttempt, reason: Error): void {
-    attempt.#isCalledOff = true;
-    attempt.abort(reason);
-  }
-
-  /** The job was cancelled. */
-  static cancel(attempt: StepAttempt, reason: Error): void {
-    if (attempt.#step.isCancellable) attempt.abort(reason);
-  }
-
-  static isCalledOff(attempt: StepAttempt): boolean {
-    return attempt.#isCalledOff;
-  }
-
-  get idempotencyKey(): string {
-    return `${this.#jobKey}:${encodeURIComponent(this.#step.name)}`;
-  }
-
-  get signal(): AbortSignal {
-    return (this.#controller ??= new AbortController()).signal;
-  }
-
-  abort(reason: Error): void {
-    (this.#controller ??= new AbortController()).abort(reason);
-  }
-}
 
 /** Implements `Steps`. A wrong argument rejects with a NonRetryableError, because another attempt would pass it again. */
 export class StepMethods {
   readonly #host: StepHost;
-  /** Marks the calls that come from the function of a step. */
-  readonly #inside = Symbol('inside');
 
   constructor(host: StepHost) {
     this.#host = host;
@@ -113,11 +50,13 @@ export class StepMethods {
       if (typeof fn !== 'function')
         throw invalidArgument('pass a function, such as () => charge(order), and not its result');
       if (options !== undefined) checkOptions('step.run()', options, STEP_OPTIONS);
-      const isCancellable = readCancellable(options?.cancellable);
-      const { policy } = this.#host.definition;
+      const host = this.#host;
+      const { policy } = host.definition;
       const retries = options === undefined ? policy : readRetries(options, policy);
-      const start = (step: Step): void => void this.#attempt(step, fn, retries);
-      return promiseOf(this.#ask('run', name, { start, isCancellable }));
+      const start = (step: Step): void => void makeAttempt(host, step, fn, retries);
+      const undo = this.#readUndo(options?.undo, retries.timeoutMs);
+      const isCancellable = readCancellable(options?.cancellable);
+      return promiseOf(this.#ask('run', name, { start, undo, isCancellable }));
     } catch (error) {
       return refuse(name, error);
     }
@@ -125,15 +64,21 @@ export class StepMethods {
 
   call(name: string, task: unknown, input: unknown, given?: CallOptions): Promise<unknown> {
     try {
-      let options = given;
-      if (given?.cancellable !== undefined) {
-        const { cancellable: _, ...rest } = given;
+      let options: TaskSubmitOptions | undefined = given;
+      if (given instanceof Object && ('cancellable' in given || 'undo' in given)) {
+        const { cancellable: _, undo: __, ...rest } = given;
         options = rest;
       }
-      const isCancellable = readCancellable(given?.cancellable);
       const child = definitionOf('step.call()', task);
+      const undo = this.#readUndo(given?.undo, this.#host.definition.policy.timeoutMs);
+      if (undo !== undefined && (given?.id ?? given?.key ?? child.debounce) !== undefined)
+        throw invalidArgument(
+          'a child with an id, a key or debounce can be shared with other callers, so its call takes no undo: give the undo to a step of the child',
+        );
       const start = (step: Step): void => void this.#submit(step, child, input, options);
-      return promiseOf(this.#ask('call', name, { start, isCancellable }));
+      const isCancellable = readCancellable(given?.cancellable);
+      const hash = hashOfCall(name, child, input);
+      return promiseOf(this.#ask('call', name, { start, undo, isCancellable, input: hash }));
     } catch (error) {
       return refuse(name, error);
     }
@@ -156,86 +101,67 @@ export class StepMethods {
 
   waitForEvent(
     name: string,
-    given: TaskEvent,
+    given: TaskEvent | readonly TaskEvent[],
     options: { readonly timeout?: Duration | undefined } = {},
   ): Promise<unknown> {
     try {
-      const { name: event, schema } = readEvent('step.waitForEvent()', given);
+      const isList = Array.isArray(given);
+      const list = [given].flat().map((it) => readEvent('step.waitForEvent()', it));
+      const events = [...new Set(list.map((it) => it.name))];
+      if (events.length === 0 || events.length > EVENTS_MAX || events.length < list.length)
+        throw invalidArgument(`a list must have 1 to ${EVENTS_MAX} events with different names`);
       checkOptions('step.waitForEvent()', options, ['timeout']);
       const { timeout } = options;
-      const delayMs = timeout === undefined ? undefined : readMs('timeout', timeout);
+      const timeoutMs = timeout === undefined ? undefined : readMs('timeout', timeout);
       const host = this.#host;
       const start = (it: Step): void => {
-        const write = (): void =>
-          host.replay.write(it, { kind: 'wait', name: it.name, event, delayMs });
-        if (wait.suspects.length === 0) write();
-        else void host.clearSuspects(it, write);
+        // A wait whose events have changed keeps its end.
+        const dueMs = it.record?.state === 'waiting' ? it.record.entry.dueMs : undefined;
+        const delayMs = dueMs === undefined ? timeoutMs : Math.max(0, dueMs - host.clockMs);
+        const named = isList ? { events } : { event: events[0]! };
+        host.replay.write(it, { kind: 'wait', name: it.name, ...named, delayMs });
       };
-      const follow = (step: Step | undefined): void => void (step && passOn(step, schema));
-      const wait: Wait = new Wait(host.replay.waits, event, () =>
-        follow(host.ask('wait', name, { start, wait })),
-      );
-      follow(this.#ask('wait', name, { start, wait }));
-      return wait.promise;
+      const step = this.#ask('wait', name, { start, events });
+      if (step === undefined || (!isList && list[0]!.schema === undefined)) return promiseOf(step);
+      return step.derive((data) => {
+        const event = step.record!.taken?.event;
+        if (event === undefined) return undefined;
+        const parsed = parseEvent(
+          step,
+          list.find((it) => it.name === event)!,
+          data,
+        );
+        return isList ? parsed.then((it) => ({ event, data: it })) : parsed;
+      });
     } catch (error) {
       return refuse(name, error);
     }
   }
 
   #ask(kind: StepKind, name: string, asked: Asked): Step | undefined {
-    if (this.#host.runtime.scope.getStore() === this.#inside)
-      throw invalidArgument('it is inside another step: move it out, or call a task that has it');
-    return this.#host.ask(kind, readName('a step', name), asked);
-  }
-
-  async #attempt(step: Step, fn: StepFunction, retries: Retries): Promise<void> {
     const host = this.#host;
-    const { runtime, replay } = host;
-    const port = host.port!;
-    const { name } = step;
-    const attempt = new StepAttempt(host.idempotencyKey, step);
-    const startMs = runtime.limits.now();
-    host.begin(attempt);
-    try {
-      const value = await (retries.timeoutMs === undefined && port.trace === undefined
-        ? runtime.scope.run(this.#inside, fn, attempt)
-        : this.#callObserved(name, fn, attempt, retries));
-      const durationMs = Math.round(runtime.limits.now() - startMs);
-      const json = value === undefined ? undefined : encodeResult(value);
-      const result = json === undefined ? undefined : runtime.parse(json);
-      const member = json === undefined ? '' : `,"result":${json}`;
-      const took = durationMs === 0 ? '' : `,"durationMs":${durationMs}`;
-      const text = `{"kind":"run","name":${JSON.stringify(name)}${took}${member}}`;
-      replay.write(step, { kind: 'run', name, result }, text);
-    } catch (error) {
-      const durationMs = Math.round(runtime.limits.now() - startMs);
-      if (!StepAttempt.isCalledOff(attempt)) {
-        if (step.cancellation === undefined) await port.report(name, error);
-        replay.write(step, {
-          ...draftOfFailure(step, error, retries),
-          durationMs,
-          ...(!step.isCancellable && { cancellable: false }),
-        });
-      }
-    }
-    host.end(attempt);
+    if (host.runtime.scope.getStore() === host.inside) throw nestedStep();
+    return host.ask(kind, readName('a step', name), asked);
   }
 
-  #callObserved(
-    name: string,
-    fn: StepFunction,
-    context: StepAttempt,
-    { timeoutMs }: Retries,
-  ): unknown {
-    const { runtime, port } = this.#host;
-    const plain = (): unknown => runtime.scope.run(this.#inside, fn, context);
-    const onAbandoned = (): void =>
-      void port!.report(name, new Error('it ignores its signal, so its retry may run beside it'));
-    const call =
-      timeoutMs === undefined
-        ? plain
-        : () => withTimeout(plain, { context, timers: runtime.limits, timeoutMs, onAbandoned });
-    return port!.trace === undefined ? call() : port!.trace(name, context.attempt, call);
+  /** An undo has the retries of the preset, whatever its step has. */
+  #readUndo(undo: StepOptions['undo'], timeoutMs: number | undefined): Asked['undo'] {
+    if (undo === undefined) return undefined;
+    if (typeof undo !== 'function') throw invalidArgument('undo must be a function');
+    const retries = { retries: undefined, backoffMs: undefined, timeoutMs };
+    return (step, { result }) => {
+      const fn = (it: StepAttempt): unknown => {
+        const { attempt, idempotencyKey, signal } = it;
+        return undo({
+          result,
+          stepKey: StepAttempt.stepKeyOf(it),
+          idempotencyKey,
+          attempt,
+          signal,
+        });
+      };
+      void makeAttempt(this.#host, step, fn, retries);
+    };
   }
 
   async #submit(
@@ -246,8 +172,8 @@ export class StepMethods {
   ): Promise<void> {
     const host = this.#host;
     const port = host.port!;
-    const { name } = step;
-    const attempt = new StepAttempt(host.idempotencyKey, step);
+    const { name, asked } = step;
+    const attempt = new StepAttempt(host, step);
     host.begin(attempt);
     try {
       const job = readJob(child, input, options, host.runtime);
@@ -259,11 +185,16 @@ export class StepMethods {
       if (job.validation !== undefined) await job.validation;
       const preparation = port.prepare(child.policy);
       if (preparation !== undefined) await preparation;
-      const spared = step.isCancellable ? '' : ',"cancellable":false';
-      // A child with an id has that as its key.
-      const key = job.id ? '' : `,"idempotencyKey":${JSON.stringify(attempt.idempotencyKey)}`;
-      const entry = `{"kind":"call","name":${JSON.stringify(name)}${spared}${key},"job":${text}}`;
-      host.replay.write(step, { kind: 'call', name }, entry);
+      const members = JSON.stringify({
+        kind: 'call',
+        name,
+        input: asked.input,
+        cancellable: step.isCancellable ? undefined : false,
+        undo: asked.undo && true,
+        // A child with an id has that as its key.
+        idempotencyKey: job.id ? undefined : attempt.idempotencyKey,
+      });
+      host.replay.write(step, { kind: 'call', name }, `${members.slice(0, -1)},"job":${text}}`);
     } catch (error) {
       host.replay.fail(step, failureOf(error));
     }
@@ -271,17 +202,33 @@ export class StepMethods {
   }
 }
 
-/** Offers the outcome of a step to its wait. */
-async function passOn(step: Step, schema: TaskEvent['schema']): Promise<void> {
-  const wait = step.wait!;
-  let outcome: Parameters<Wait['offer']>[0];
+/** The refusal of a step that the function of another one asks for. */
+export function nestedStep(): Error {
+  return invalidArgument('it is inside another step: move it out, or call a task that has it');
+}
+
+async function parseEvent(step: Step, { schema }: TaskEvent, data: unknown): Promise<unknown> {
   try {
-    const data = await step.promise;
-    outcome = { result: data === undefined || !schema ? data : await parseWith(schema, data) };
+    return schema === undefined ? data : await parseWith(schema, data);
   } catch (error) {
-    outcome = { error: step.record!.error ? error : new StepError(failureOf(error), step.name) };
+    throw new StepError(failureOf(error), step.name);
   }
-  if (wait.step === step) wait.offer(outcome);
+}
+
+/** Two FNV-1a hashes with different primes. Undefined for an input that is no JSON, whose call then fails. */
+function hashOfCall(name: unknown, { policy }: Definition, input: unknown): string | undefined {
+  let text: string;
+  try {
+    text = encodePayload([name, policy.queue, input ?? null]);
+  } catch {
+    return undefined;
+  }
+  let [first, second] = [0x811c9dc5, 0x811c9dc5];
+  for (let i = 0; i < text.length; i += 1) {
+    first = Math.imul(first ^ text.charCodeAt(i), 0x1000193);
+    second = Math.imul(second ^ text.charCodeAt(i), 0x5bd1e995) ^ (second >>> 15);
+  }
+  return `${(first >>> 0).toString(36)}-${(second >>> 0).toString(36)}`;
 }
 
 function readCancellable(given: unknown): boolean | undefined {
@@ -293,45 +240,6 @@ function readCancellable(given: unknown): boolean | undefined {
 export function readEvent(call: string, event: TaskEvent): TaskEvent {
   if (typeof event?.name === 'string' && 'schema' in event) return event;
   throw invalidArgument(`${call} needs an event: pass what event() returns`);
-}
-
-/** What is stored of anything that was thrown. */
-export function failureOf(error: unknown): StepFailure {
-  const cut = (text: string): string => text.slice(0, TEXT_LENGTH_MAX).toWellFormed();
-  const message = cut(messageOf(error));
-  if (!isError(error)) return { name: 'Error', message };
-  const { name, code, stack } = error as Error & { code?: unknown };
-  return {
-    name: cut(String(name as unknown)),
-    message,
-    ...(typeof code === 'string' ? { code: cut(code) } : Number.isSafeInteger(code) && { code }),
-    ...(typeof stack === 'string' && { stack: cut(stack) }),
-  } as StepFailure;
-}
-
-function draftOfFailure({ name, record }: Step, thrown: unknown, policy: Retries): Draft {
-  const { retries = PRESET_RETRIES.retryLimit, backoffMs } = policy;
-  const { status, delayMs } = ackOf(thrown);
-  const failures = record?.failures ?? 0;
-  const failure = failureOf(thrown);
-  if (status === 'dlq' || (status === 'failed' && failures >= retries))
-    return { kind: 'run', name, error: failure };
-  const error = { ...failure, stack: undefined };
-  if (status === 'retry') return { kind: 'run', name, error, delayMs, postponed: true };
-  const waits = backoffMs ?? PRESET_RETRIES.backoffMs;
-  const jitter = backoffMs ? 0 : (Math.random() * PRESET_RETRIES.backoffJitterPercent) / 100;
-  const waitMs = waits[Math.min(failures, waits.length - 1)]! * (1 - jitter);
-  return { kind: 'run', name, error, delayMs: Math.ceil(waitMs) };
-}
-
-/** Another attempt would repeat the work, and return the same. */
-function encodeResult(value: unknown): string {
-  try {
-    return encodePayload(value);
-  } catch (cause) {
-    const message = `the step's result cannot be stored: ${messageOf(cause)}`;
-    throw Object.assign(new NonRetryableError(message, { cause }), { code: 'invalid_payload' });
-  }
 }
 
 function promiseOf(step: Step | undefined): Promise<unknown> {

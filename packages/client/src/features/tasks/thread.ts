@@ -18,9 +18,9 @@ import { SUSPENDED } from '../jobs/attempt.ts';
 import { memberOf } from '../jobs/values.ts';
 import { findDefinition } from './definition.ts';
 import type { Definition, Policy } from './definition.ts';
-import type { DeliveredJob, Exchanged, Port } from './port.ts';
+import type { Crash, DeliveredJob, Exchanged, Port } from './port.ts';
 import { Runs } from './runs.ts';
-import { failureOf } from './steps.ts';
+import { failureOf } from './step-error.ts';
 
 /** The key under which a task has {@link serve}. */
 export const SERVE: unique symbol = Symbol.for('queen-ts.serve');
@@ -33,9 +33,15 @@ export type Call = 'exchange' | 'prepare' | 'report';
 
 /** What the main thread sends. */
 export type ToThread =
-  | { type: 'deliver'; job: DeliveredJob; wallMs: number; isTraced: boolean }
+  | {
+      type: 'deliver';
+      job: DeliveredJob;
+      wallMs: number;
+      isTraced: boolean;
+      crash: Crash<SentError> | undefined;
+    }
   | { type: 'reply'; id: number; isStopping: boolean; value?: unknown; error?: SentError }
-  | { type: 'tick' }
+  | { type: 'tick'; leaseMs: number }
   | { type: 'abort'; error: SentError };
 
 /** What a thread sends. `close` ends the `limit` or the `span` with its id. A result and a progress are JSON. */
@@ -43,6 +49,9 @@ export type FromThread =
   | { type: 'loaded'; policies: Policy[] }
   | { type: 'call'; id: number; method: Call; args: unknown[] }
   | { type: 'limit'; id: number; ms: number }
+  | { type: 'begin'; step: string; isCancellable: boolean; timeoutMs: number | undefined }
+  | { type: 'end' | 'deliver'; step: string }
+  | { type: 'leaveBehind' }
   | { type: 'span'; id: number; step: string; attempt: number }
   | { type: 'close'; id: number; error?: SentError }
   | { type: 'progress'; json: string }
@@ -55,7 +64,7 @@ interface Parent {
 }
 
 export function packError(error: unknown) {
-  const failure = { ...failureOf(error), message: describeError(error) };
+  const failure = { ...failureOf(error), message: describeError(error), cause: undefined };
   return { failure, ...ackOf(error), pause: pauseOf(error), isGiveBack: error === GIVE_BACK };
 }
 
@@ -70,7 +79,7 @@ export function unpackError({ failure, status, delayMs, pause, isGiveBack }: Sen
   );
 }
 
-type Support = StepSupport & Pick<Platform, 'defer'>;
+type Support = Omit<StepSupport, 'isScopeAsync'> & Pick<Platform, 'defer'>;
 
 /** Runs the deliveries that the main thread sends, one at a time. */
 export function serve(parent: Parent, tasks: readonly unknown[], support: Support): void {
@@ -88,12 +97,14 @@ class Server {
   #port: (Port & { isStopping: boolean }) | undefined;
   #lastId = 0;
   #wallOffsetMs = 0;
+  #leaseMs = Infinity;
 
   constructor(parent: Parent, definitions: readonly Definition[], support: Support) {
     this.#send = parent.postMessage.bind(parent);
     this.#support = support;
     this.#runs = new Runs(definitions, {
       ...support,
+      isScopeAsync: true,
       parse: parseExact,
       wallNow: () => Date.now() + this.#wallOffsetMs,
       // The main thread's clock decides about timeouts, so this one only measures.
@@ -105,7 +116,7 @@ class Server {
   receive(message: ToThread): void {
     if (message.type === 'deliver') {
       this.#wallOffsetMs = message.wallMs - Date.now();
-      this.#deliver(message.job, message.isTraced).then(this.#send, (error: unknown) =>
+      this.#deliver(message).then(this.#send, (error: unknown) =>
         this.#send({ type: 'done', error: packError(error) }),
       );
     } else if (message.type === 'reply') {
@@ -114,15 +125,27 @@ class Server {
       this.#port!.isStopping = message.isStopping;
       if (message.error === undefined) reply.resolve(message.value);
       else reply.reject(unpackError(message.error));
-    } else if (message.type === 'tick') this.#port?.listener?.onTick();
-    else this.#port?.listener?.onAbort(unpackError(message.error));
+    } else if (message.type === 'tick') {
+      this.#leaseMs = message.leaseMs;
+      this.#port?.listener?.onTick();
+    } else this.#port?.listener?.onAbort(unpackError(message.error));
   }
 
-  async #deliver(job: DeliveredJob, isTraced: boolean): Promise<FromThread> {
+  async #deliver({ job, isTraced, crash }: ToThread & { type: 'deliver' }): Promise<FromThread> {
+    const send = this.#send;
     this.#port = {
       job,
       isStopping: false,
       listener: undefined,
+      crash: crash && { ...crash, error: unpackError(crash.error) },
+      supervisor: {
+        begin: (step, isCancellable, timeoutMs) =>
+          send({ type: 'begin', step, isCancellable, timeoutMs }),
+        end: (step) => send({ type: 'end', step }),
+        deliver: (step) => send({ type: 'deliver', step }),
+        leaveBehind: () => send({ type: 'leaveBehind' }),
+      },
+      leaseMs: () => this.#leaseMs,
       trace: isTraced ? this.#trace.bind(this) : undefined,
       exchange: (request) => this.#call<Exchanged>('exchange', request),
       prepare: (policy) => this.#call('prepare', policy),

@@ -7,26 +7,21 @@ import type { SubmitOptions } from '../jobs/encode.ts';
 /** Milliseconds, or a text such as `'30s'`. */
 export type Duration = number | string;
 
-/** A value after JSON. A `Date`, for example, becomes its text. */
+/** A value after JSON. A `Date` becomes its text, and a small `bigint` a number. */
 export type Stored<T> = unknown extends T
   ? T
-  : T extends Json | void
-    ? T
-    : T extends { toJSON(): infer Converted }
-      ? Converted
-      : T extends (...args: never[]) => unknown
-        ? undefined
-        : { [Key in keyof T]: Stored<T[Key]> };
+  : T extends bigint
+    ? number | bigint
+    : T extends Json | void
+      ? T
+      : T extends { toJSON(): infer Converted }
+        ? Converted
+        : T extends (...args: never[]) => unknown
+          ? undefined
+          : { [Key in keyof T]: Stored<T[Key]> };
 
 type Json =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | undefined
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+  string | number | boolean | null | undefined | readonly Json[] | { readonly [key: string]: Json };
 
 /** How a step, or the code outside steps, is tried. */
 export interface RetryOptions {
@@ -87,10 +82,16 @@ export interface Contract<Input, Output, Parsed = Input, Returned = Output> exte
 }
 
 /** Something that a job can wait for. */
-export interface TaskEvent<Input = unknown, Data = Input> {
-  readonly name: string;
+export interface TaskEvent<Input = unknown, Data = Input, Name extends string = string> {
+  readonly name: Name;
   readonly schema: StandardSchema<Input, Data> | undefined;
 }
+
+/** What a wait for a list of events gives. */
+export type GivenEvent<Event> =
+  Event extends TaskEvent<unknown, infer Data, infer Name>
+    ? { readonly event: Name; readonly data: Data }
+    : never;
 
 /** Options of a task's job. */
 export interface TaskSubmitOptions extends Pick<
@@ -127,7 +128,7 @@ export interface TaskContext {
 
 /** The argument of a step's function. */
 export interface StepContext {
-  /** Unique to this step of this job, and the same in every attempt, also after `retry()`. */
+  /** Unique to this step of this job, and the same in every attempt, also after `retry()`. It changes once the step is undone. */
   readonly idempotencyKey: string;
   /** From 1. */
   readonly attempt: number;
@@ -135,8 +136,27 @@ export interface StepContext {
   readonly signal: AbortSignal;
 }
 
+/** The argument of an undo. */
+export interface UndoContext<Result> {
+  /** Undefined if the step has not succeeded. It may still have had its effect. */
+  readonly result: Result;
+  /** The `idempotencyKey` of the step. */
+  readonly stepKey: string;
+  /** That of the undo itself. */
+  readonly idempotencyKey: string;
+  /** From 1. */
+  readonly attempt: number;
+  /** Aborts at the step's timeout, or when the lease is lost. */
+  readonly signal: AbortSignal;
+}
+
 /** Options of `step.run()`. */
-export interface StepOptions extends RetryOptions {
+export interface StepOptions<Result = unknown> extends RetryOptions {
+  /**
+   * Reverses the step if it fails for good, or if its job does not complete. It must also work if the step has had no effect.
+   * It is retried for about a day, and then blocks the job.
+   */
+  readonly undo?: ((context: UndoContext<Result | undefined>) => unknown) | undefined;
   /**
    * With `false`, a cancellation or the deadline neither aborts nor rejects the step. Use it for a compensation.
    * Default: false if the code starts it right after the failure of a step.
@@ -145,21 +165,25 @@ export interface StepOptions extends RetryOptions {
 }
 
 /** Options of `step.call()`. */
-export interface CallOptions extends TaskSubmitOptions, Pick<StepOptions, 'cancellable'> {}
+export interface CallOptions<Result = unknown>
+  extends TaskSubmitOptions, Pick<StepOptions, 'cancellable'> {
+  /** Reverses a child that has completed, if this job does not complete. A child that fails undoes itself. */
+  readonly undo?: ((context: UndoContext<Result>) => unknown) | undefined;
+}
 
-/** Each step is known by its name, and a repeated name by its count. One that fails rejects with a `StepError`. */
+/** Each step is known by its name, so a loop puts the key of its item into the name. One that fails rejects with a `StepError`. */
 export interface Steps {
   /** Calls `fn` in this worker, and stores its result before the code goes on. The options replace those of the task. */
   run<Result>(
     name: string,
     fn: (context: StepContext) => Result | PromiseLike<Result>,
-    options?: StepOptions,
+    options?: StepOptions<Stored<NoInfer<Result>>>,
   ): Promise<Stored<Result>>;
   /** Submits a child, and gives its result. Without a `priority`, it has that of this job. */
   call<Input, Output>(
     name: string,
     task: TaskRef<Input, Output>,
-    ...job: TaskArguments<NoInfer<Input>, CallOptions>
+    ...job: TaskArguments<NoInfer<Input>, CallOptions<NoInfer<Output>>>
   ): Promise<Output>;
   sleep(name: string, until: Duration | Date): Promise<void>;
   /** Gives the oldest such event that no step has taken. */
@@ -174,6 +198,17 @@ export interface Steps {
     event: TaskEvent<unknown, Data>,
     options: { readonly timeout?: Duration | undefined },
   ): Promise<Data | undefined>;
+  /** Gives the oldest of several events, with its name. */
+  waitForEvent<Event extends TaskEvent>(
+    name: string,
+    events: readonly Event[],
+    options?: { readonly timeout?: undefined },
+  ): Promise<GivenEvent<Event>>;
+  waitForEvent<Event extends TaskEvent>(
+    name: string,
+    events: readonly Event[],
+    options: { readonly timeout?: Duration | undefined },
+  ): Promise<GivenEvent<Event> | undefined>;
 }
 
 /** Options of `queen.work()`. */

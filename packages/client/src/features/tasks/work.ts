@@ -15,7 +15,7 @@ import { checkOptions, definitionOf, TASK_GROUP } from './definition.ts';
 import type { Policy } from './definition.ts';
 import { Delivery } from './delivery.ts';
 import { WAKE_EVENT } from './history.ts';
-import type { Port, Runtime } from './port.ts';
+import type { Runtime } from './port.ts';
 import { QueueKeeper } from './queues.ts';
 import { Runs } from './runs.ts';
 import { submitterOf } from './submit.ts';
@@ -29,7 +29,7 @@ const UNPLACED = 'partition-unknown';
 
 /** Where the code of the tasks runs. */
 interface Executor {
-  deliver(port: Port): Promise<unknown>;
+  deliver(port: Delivery): Promise<unknown>;
   close(): void | Promise<void>;
 }
 
