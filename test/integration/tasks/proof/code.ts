@@ -38,7 +38,7 @@ export function tasksOf(
         world.book({ op: 'undo', what, stepKey, key, result }),
     };
   const guarded = async (step, owner, body) => {
-    if (hasUndo || (program.style === 'bare' && owner === 'flow')) return body();
+    if (program.style !== (owner === 'flow' ? 'catch' : 'bare')) return body();
     try {
       return await body();
     } catch (error) {

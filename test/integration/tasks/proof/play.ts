@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Sdk from '@queen-ts/client';
-import type { TestBroker } from '@queen-ts/server/testing';
+import type { TestBroker } from '@queen-ts/server/test-broker';
 import { tasksOf } from './code.ts';
 import { judge } from './ledger.ts';
 import type { End } from './ledger.ts';
@@ -48,9 +48,12 @@ class Bank {
     if (this.file) writeFileSync(`${this.file}.healed`, '');
   }
 
-  close() {
-    const texts = this.file ? readFileSync(this.file, 'utf8').split('\n').slice(0, -1) : [];
+  close(): void {
     if (this.file) rmSync(join(this.file, '..'), { recursive: true });
+  }
+
+  read() {
+    const texts = this.file ? readFileSync(this.file, 'utf8').split('\n').slice(0, -1) : [];
     let liveFrom = 0;
     return [...this.#lines, ...texts.map((it) => JSON.parse(it))].filter(({ life, death }) => {
       if (death !== undefined) liveFrom = death + 1;
@@ -77,6 +80,7 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
     bank.add({ death: life });
     life += 1;
     if (worker) closing.push(worker.close({ timeoutMillis: 0 }).catch(() => {}));
+    worker = undefined;
   };
   const restart = (change?: Change) => {
     kill();
@@ -84,9 +88,13 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
     const own = life;
     const disturb = async (request, isAfter) => {
       for (const it of pending.filter((d) => d.request === request && !!d.isAfter === isAfter)) {
-        if (own !== life) return;
-        if (it.what === 'cancel') await client.job(name).cancel();
-        else restart(it.what === 'kill' ? undefined : it.what);
+        const happen = async () => {
+          if (own !== life) return;
+          if (it.what === 'cancel') await client.job(name).cancel();
+          else restart(it.what === 'kill' ? undefined : it.what);
+        };
+        if (it.delayMs) void clock.sleep(it.delayMs).then(happen);
+        else await happen();
       }
     };
     const fetch = async (url, init) => {
@@ -161,7 +169,8 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
     const history = await job.history();
     const runs = history.filter(({ kind, state }) => kind === 'run' && state !== 'completed');
     const { error } = await job.status();
-    const bookings = bank.close();
+    kill();
+    const bookings = bank.read();
     const faults = judge(
       bookings,
       { ...end, unsuccessful: runs.map((it) => it.name) },
@@ -177,6 +186,7 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
     kill();
     await clock.advance();
     await Promise.all(closing);
+    bank.close();
     for (const queue of [name, `${name}-child`])
       await client
         .queue(queue)

@@ -20,7 +20,7 @@ let product: Product;
 beforeAll(async () => {
   const sdkUrl = urlOf('@queen-ts/client', 'client/dist/node.js');
   const { createTestBroker } = await import(
-    urlOf('@queen-ts/server/testing', 'server/dist/testing/index.js')
+    urlOf('@queen-ts/server/test-broker', 'server/dist/test-broker.js')
   );
   product = { sdk: await import(sdkUrl), sdkUrl, broker: await createTestBroker() };
 });
@@ -48,7 +48,7 @@ const KNOWN: Record<string, [Node[], Partial<Scenario>, withCatch: string, withU
   ],
   'a cancellation while a child charges': [
     [{ op: 'call', id: 'pay' }],
-    { disturbances: [{ request: 1, isAfter: true, what: 'cancel' }] },
+    { disturbances: [{ request: 0, delayMs: 300, what: 'cancel' }] },
     'cancelled',
   ],
   'a full history': [[charge, { op: 'fill', id: 'fill' }], {}, 'failed'],
@@ -70,8 +70,8 @@ const KNOWN: Record<string, [Node[], Partial<Scenario>, withCatch: string, withU
     'failed',
   ],
   'calls whose list a deploy reorders': [
-    [{ op: 'items', id: 'link', items: ['ada', 'bob'], names: 'calls', checks: false }],
-    { disturbances: [{ request: 1, isAfter: true, what: { kind: 'reorder' } }] },
+    [{ op: 'items', id: 'link', items: ['ada', 'bob'], names: 'calls', checks: false }, nap],
+    { disturbances: [{ request: 0, delayMs: 2500, what: { kind: 'reorder' } }] },
     'completed',
   ],
 };
@@ -91,7 +91,9 @@ test('the ledger is right after a child has passed its deadline, and its flow is
   expect(played).toMatchObject({ faults: [], state: 'completed' });
 });
 
-test('the ledger is right after generated programs, kills, cancellations and deploys', async ({ annotate }) => {
+test('the ledger is right after generated programs, kills, cancellations and deploys', async ({
+  annotate,
+}) => {
   const ends = { completed: 0, failed: 0, cancelled: 0, blocked: 0 };
   const numRuns = caseCount(2000);
   const property = fc.asyncProperty(scenarios, async (scenario) => {

@@ -28,6 +28,8 @@ export type Change =
 export interface Disturbance {
   request: number;
   isAfter?: boolean;
+  /** So much later, when a step or a child may be running. */
+  delayMs?: number;
   what: 'kill' | 'cancel' | Change;
 }
 
@@ -123,6 +125,7 @@ const change = fc.oneof(
 const disturbance = fc.record({
   request: fc.nat(14),
   isAfter: fc.boolean(),
+  delayMs: fc.constantFrom(0, 0, 0, 300, 1200),
   what: weighted<Disturbance['what']>(
     [2, fc.constant('kill')],
     [2, fc.constant('cancel')],
