@@ -168,6 +168,33 @@ test('a wait that a deploy gives a list takes the new event, and keeps its timeo
   expect(await job.result()).toEqual({ event: 'stop', data: 2 });
 });
 
+test('a renamed wait blocks the job, and gets the event after a forced retry', async () => {
+  const { job, deploy, goOn, blockOf } = await opened((step) => step.waitForEvent('old', go));
+  await deploy((step) => step.waitForEvent('new', go));
+  await goOn();
+  expect(await blockOf()).toContain('the stored wait "old"');
+  await job.retry({ force: true });
+  expect(await job.result()).toBe(1);
+});
+
+test('the order of keys in the inputs of calls does not matter', async () => {
+  const { job, deploy, goOn } = await opened(calling([1, 2].map((n) => ({ a: n, b: n }))));
+  await deploy(calling([1, 2].map((n) => ({ b: n, a: n }))));
+  await goOn();
+  expect(await job.result()).toHaveLength(2);
+});
+
+test('code that hangs before its stored steps blocks the job, and a rollback completes it', async () => {
+  const good = (step) => step.run('x', () => 0).then(() => first(step));
+  const { job, deploy, goOn, clock, blockOf } = await opened(good, { timeout: '1s', retries: 0 });
+  await deploy((step) => step.run('x', () => 0).then(() => new Promise(() => {})));
+  await goOn();
+  await clock.advance(3000);
+  expect(await blockOf()).toContain('no longer reaches its stored steps');
+  await deploy(good);
+  expect(await job.result()).toBe('old');
+});
+
 const schema = (validate) => ({ input: { '~standard': { version: 1, vendor: 'test', validate } } });
 const STRICT = schema(() => ({ issues: [{ message: 'required' }] }));
 

@@ -102,7 +102,8 @@ export async function makeAttempt(
   host.begin(attempt);
   try {
     if (crash?.steps.delete(name)) throw crash.error;
-    supervisor?.begin(name, step.isCancellable, retries.timeoutMs);
+    // A step that begins after a cancellation compensates.
+    supervisor?.begin(name, step.isCancellable && !replay.history.cancellation, retries.timeoutMs);
     const value = await ((supervisor || retries.timeoutMs === undefined) && !port.trace
       ? runtime.scope.run(host.inside, fn, attempt)
       : callObserved(host, fn, attempt, supervisor ? undefined : retries.timeoutMs));

@@ -1,12 +1,14 @@
 // Decides what a run does when no step runs and no entry waits to be stored: how its job waits, undoes or ends.
 
 import { ackOf, chainOf, describeError, NonRetryableError } from '../../consume/failure.ts';
+import { QueenError } from '../../errors.ts';
 import type { Draft, StepFailure } from './entries.ts';
+import type { DeliveredJob } from './port.ts';
 import type { StepRecord } from './record.ts';
 import type { Replay } from './replay.ts';
 import { failureOf, StepError } from './step-error.ts';
 import { mismatch } from './step.ts';
-import type { Block } from './step.ts';
+import type { Block, Step } from './step.ts';
 
 /** How the code has ended. */
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
@@ -25,17 +27,27 @@ export type Action =
       readonly failure?: Draft | undefined;
     };
 
+type Tries = Pick<DeliveredJob, 'attempt' | 'isLastAttempt'>;
+
 const SUSPEND: Action = { kind: 'suspend' };
 const CANCELLED: Action = { kind: 'complete', result: undefined };
 
+/** The attempts of a cancelled job whose `catch` throws an error of its own. */
+const CANCELLED_ATTEMPTS_MAX = 3;
+
 /** Entries of one request. */
 const DRAFTS_MAX = 1000;
+
+/** The reason with which the steps end that the code has not waited for. */
+export function jobEnded(): QueenError {
+  return new QueenError('job_ended', 'the job has ended');
+}
 
 /** Undefined if the code has yet to go on. */
 export function nextAction(
   replay: Replay,
   outcome: Outcome | undefined,
-  isLastAttempt: boolean,
+  job: Tries,
 ): Action | undefined {
   const { history, reactions } = replay;
   if (history.abort !== undefined) return undoAll(replay, outcome !== undefined);
@@ -45,12 +57,12 @@ export function nextAction(
       ? abort(replay, undefined)
       : { kind: 'block', block };
   if (outcome === undefined) return undefined;
-  if ('error' in outcome) return afterThrow(replay, outcome.error, isLastAttempt);
+  if ('error' in outcome) return afterThrow(replay, outcome.error, job);
   if (history.interrupt !== undefined) {
     const { name, error } = history.interrupt;
-    return afterThrow(replay, new StepError(error as StepFailure, name), isLastAttempt);
+    return afterThrow(replay, new StepError(error as StepFailure, name), job);
   }
-  return reactions.isInterrupted ? endCancelled(replay) : afterReturn(replay, outcome.result);
+  return reactions.isInterrupted ? endCancelled(replay) : afterReturn(replay, outcome.result, job);
 }
 
 /**
@@ -61,13 +73,16 @@ export function nextAction(
 export function afterHang(replay: Replay, error: unknown, after: string | undefined): Action {
   const { history } = replay;
   const failure = history.cancellation?.error ?? failureOf(error);
-  if (history.abort !== undefined) {
-    const message = `the code does not reach its undos: ${describeError(error)}`;
+  if (
+    history.abort !== undefined ||
+    (history.interrupt === undefined && history.hasActionAfter(after))
+  ) {
+    const message = `the code no longer reaches its stored steps: ${describeError(error)}`;
     return { kind: 'block', block: mismatch(undefined, message) };
   }
   if (after !== undefined && history.interrupt === undefined)
     return write({ kind: 'interrupt', name: after, error: failure });
-  if (history.owed.length > 0 || hasChildren(replay))
+  if (history.owed.length > 0 || history.childCount > 0)
     return write({ kind: 'abort', error: history.cancellation ? undefined : failure });
   return history.cancellation ? CANCELLED : { kind: 'fail', error, isFinal: true };
 }
@@ -78,6 +93,11 @@ function blockOfWaiting(replay: Replay): Block | undefined {
   if (unnamed.length > 0) return replay.names.ambiguity(unnamed[0]!);
   if (due.size > 0 && guards.size > 0)
     return guardBlock(replay, `the step "${due.values().next().value!.name}" would start`);
+  for (const step of due) {
+    const name = replay.rivalOf(step)?.name;
+    const message = `the wait "${step.name}" is for an event of the stored wait "${name}", which the code has not reached: roll back, or retry the job with force`;
+    if (name !== undefined) return mismatch(name, message);
+  }
   const isGivenUp = (name: string): boolean => replay.recordOf(name)?.entry.givenUp === true;
   if (open.size === 0 || !open.keys().every(isGivenUp)) return undefined;
   const name = [...open.keys()].at(-1)!;
@@ -90,43 +110,50 @@ function guardBlock({ guards }: Replay, what: string): Block {
   return mismatch(names[0], message, names);
 }
 
-function afterReturn(replay: Replay, result: unknown): Action {
+function afterReturn(replay: Replay, result: unknown, job: Tries): Action {
   const { history, open, unnamed, guards } = replay;
   if (guards.size > 0)
-    return { kind: 'block', block: guardBlock(replay, 'the job would complete') };
-  const isUnsent = (record: StepRecord | undefined): boolean => (record?.state ?? 'due') === 'due';
-  const unsent =
-    unnamed[0] ?? open.values().find((it) => it.kind === 'call' && isUnsent(it.record));
+    return history.cancellation
+      ? endCancelled(replay)
+      : { kind: 'block', block: guardBlock(replay, 'the job would complete') };
+  // An earlier call has lost a race.
+  const isUnsent = ({ kind, record, askedAfter }: Step): boolean =>
+    kind === 'call' && (record?.state ?? 'due') === 'due' && askedAfter === replay.deliveredCount;
+  const unsent = unnamed.find(isUnsent) ?? open.values().find(isUnsent);
   if (unsent !== undefined) {
     const message = `the code has returned without awaiting the call "${unsent.given}", so its child has not run: await it, as in Promise.all(items.map(…))`;
-    return afterThrow(replay, new NonRetryableError(message), false);
+    return afterThrow(replay, new NonRetryableError(message), job);
   }
   // The broker completes a cancelled job that has a result.
   if (history.steps.size === 0)
     return history.cancellation ? CANCELLED : { kind: 'complete', result };
-  if (hasChildren(replay))
+  if (history.childCount > 0)
     return history.areCallsCancelled ? SUSPEND : write({ kind: 'cancelCalls' });
   const unfinished = history.owed.findLast((it) => it.state !== 'completed' && !it.isDropped);
-  return unfinished ? undo(replay, unfinished) : { kind: 'complete', result: result ?? null };
+  if (unfinished === undefined) return { kind: 'complete', result: result ?? null };
+  // Once its undo may have begun, the step must never run again.
+  if (unfinished.state === 'due' || unfinished.state === 'waiting')
+    return write({ kind: 'run', name: unfinished.name, error: failureOf(jobEnded()) });
+  return undo(replay, unfinished);
 }
 
-function afterThrow(replay: Replay, thrown: unknown, isLastAttempt: boolean): Action {
+function afterThrow(replay: Replay, thrown: unknown, { attempt, isLastAttempt }: Tries): Action {
   const { history, reactions, names, undos } = replay;
   const { isCancellation, isOfStep, steps, final } = blame(replay, thrown);
   if (isCancellation) return endCancelled(replay);
   const { status } = ackOf(thrown);
   let [error, isFinal] = [thrown, status === 'dlq' || (status === 'failed' && isOfStep)];
-  // A cancelled job is not retried. If its code may have missed a compensation, it leaves a dead letter.
+  // If the code of a cancelled job may have missed a compensation, the job leaves a dead letter.
   if (history.cancellation !== undefined && !isFinal) {
     const isReached = (it: StepRecord): boolean => !it.isAction || names.has(it.name);
     if (!reactions.isInterrupted && history.steps.values().every(isReached))
       return endCancelled(replay);
     if (undos.unreached !== undefined) return abort(replay, undefined);
-    if (status === 'retry') error = new NonRetryableError(describeError(error), { cause: error });
-    isFinal = true;
+    if (status === 'retry') error = new Error(describeError(error), { cause: error });
+    isFinal = !reactions.isInterrupted || attempt >= CANCELLED_ATTEMPTS_MAX;
   }
-  const isOver = isFinal || (status === 'failed' && isLastAttempt);
-  const mayOwe = history.openCalls.values().some(({ name }) => undos.has(name));
+  const isOver = isFinal || (ackOf(error).status === 'failed' && isLastAttempt);
+  const mayOwe = history.openCalls.values().some((it) => it.entry.undo ?? undos.has(it.name));
   if (isOver && (history.owed.length > 0 || undos.added.length > 0 || mayOwe)) {
     const block = undos.unreached && undos.blockOf(undos.unreached);
     if (block === undefined || history.cancellation) return abort(replay, failureOf(error));
@@ -147,7 +174,7 @@ function afterThrow(replay: Replay, thrown: unknown, isLastAttempt: boolean): Ac
 
 function endCancelled(replay: Replay): Action {
   const { history, undos } = replay;
-  const hasWork = history.owed.length > 0 || undos.added.length > 0 || hasChildren(replay);
+  const hasWork = history.owed.length > 0 || undos.added.length > 0 || history.childCount > 0;
   return hasWork ? abort(replay, undefined) : CANCELLED;
 }
 
@@ -168,7 +195,7 @@ function addedUndos(replay: Replay): Action | undefined {
 function undoAll(replay: Replay, hasEnded: boolean): Action | undefined {
   const { history, undos } = replay;
   const { error } = history.abort!;
-  if (hasChildren(replay)) return SUSPEND;
+  if (history.childCount > 0) return SUSPEND;
   const isCodeBusy = !hasEnded && !replay.isWaiting;
   if (isCodeBusy && undos.unreached !== undefined) return undefined;
   const isCancelled = history.cancellation !== undefined;
@@ -185,11 +212,6 @@ function undo({ undos }: Replay, record: StepRecord): Action {
   const block = undos.blockOf(record);
   if (block !== undefined) return { kind: 'block', block };
   return record.undo?.state === 'waiting' ? SUSPEND : { kind: 'undo', record };
-}
-
-/** Nobody waits for a child that has no owner. */
-function hasChildren({ history }: Replay): boolean {
-  return history.openCalls.size > 0 && history.openCalls.values().some((it) => !it.entry.shared);
 }
 
 /** What an error that has ended the code says about the steps. */

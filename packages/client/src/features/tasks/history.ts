@@ -14,6 +14,7 @@ const LINGER_MS_MAX = 60_000;
 /** No cancellable step starts at one of these sizes. The broker has a reserve beyond them. */
 export const HISTORY_MAX = { steps: 10_000, entries: 100_000, bytes: 64 * 1024 * 1024 } as const;
 
+const REPEAT = /^(.+)#\d+$/s;
 const ERROR_TEXT = /^([\w$.]+)(?: \[([^\]\n]+)\])?: /;
 
 /** Is told of each change, while the entry is added. */
@@ -37,6 +38,8 @@ export class History {
   readonly callsByInput = new Lists<StepRecord>();
   /** The calls whose children are open, by the child's id. */
   readonly openCalls = new Lists<StepRecord>();
+  /** How many of those have a child that this job owns. */
+  childCount = 0;
   /** Whether the broker has been asked to cancel all of those. */
   areCallsCancelled = false;
   /** A job has at most one, which outlasts a retry. */
@@ -62,6 +65,11 @@ export class History {
   readonly #listener: HistoryListener | undefined;
   readonly #used = { steps: 0, entries: 0, bytes: 0 };
   #lastCompleted: StepRecord | undefined;
+  /** The run or call that has begun last. */
+  #lastAction: StepRecord | undefined;
+  /** The waits that have taken an event since the latest step. */
+  #untouched: StepRecord[] = [];
+  #oldRepeats: Set<string> | undefined;
   #failedSteps: string[] | undefined;
   #rounds: Map<string, number> | undefined;
   /** The waiting steps that have a due time, earliest first. */
@@ -89,6 +97,29 @@ export class History {
   /** Whether a wait for this event would end at once. */
   hasEvent(name: string): boolean {
     return this.#events.get(name).length > 0;
+  }
+
+  /** The waits that will take the next such event, or have taken one that no step has followed. */
+  holdersOf(event: string): StepRecord[] {
+    return [
+      ...this.#waits.get(event),
+      ...this.#untouched.filter((it) => it.taken?.event === event),
+    ];
+  }
+
+  /** Whether release 0.7.0 has stored a repeat of this name, which it did without a check. */
+  hasOldRepeat(name: string): boolean {
+    return this.#oldRepeats?.has(name) === true;
+  }
+
+  /** Whether a run or call has begun after the end of this step. Without a name, whether any has. */
+  hasActionAfter(name: string | undefined): boolean {
+    return (this.#lastAction?.position ?? 0) > (this.steps.get(name ?? '')?.endPosition ?? 0);
+  }
+
+  /** The code has thrown. Release 0.7.0 has not stored after which step. */
+  assumeThrow(): void {
+    if (this.lastBeforeThrow === undefined) this.#guard(this.#lastAction);
   }
 
   /** How often the step has been undone or dropped, or has lost its child. Each round has its own idempotency key. */
@@ -164,8 +195,13 @@ export class History {
   /** The record of a step that a worker writes to. */
   #recordOf(entry: Entry): StepRecord {
     let record = this.steps.get(entry.name!);
-    if (record === undefined)
+    if (record === undefined) {
       this.steps.set(entry.name!, (record = new StepRecord(entry, this.length)));
+      if (record.isAction) this.#lastAction = record;
+      const base = record.kind === 'run' && !entry.checked && REPEAT.exec(record.name)?.[1];
+      if (base) (this.#oldRepeats ??= new Set()).add(base);
+    }
+    if (this.#untouched.length > 0) this.#untouched = [];
     this.lingerMs = this.blockedCount = 0;
     this.#failedSteps = this.blocked = undefined;
     if (entry.cancellable === false && !record.isSpared) {
@@ -186,8 +222,8 @@ export class History {
     const record = this.#recordOf(entry);
     const { kind, input } = entry;
     if (kind !== 'run' || entry.dueMs === undefined) this.#used.steps += 1;
-    if (input !== undefined && !this.callsByInput.get(input).includes(record))
-      this.callsByInput.add(input, record);
+    if (input !== undefined && input !== record.input)
+      this.callsByInput.add((record.input = input), record);
     if (entry.cancelled) record.cancellation = this.cancellation;
     if (kind === 'call') this.areCallsCancelled = false;
     this.#attempt(record, entry);
@@ -228,6 +264,7 @@ export class History {
     if (error !== undefined && !entry.postponed) record.failures += 1;
     if (kind === 'wait') for (const event of eventsOf(entry)) this.#waits.add(event, record);
     if (kind === 'call') this.openCalls.add(entry.job!, record);
+    if (kind === 'call' && !entry.shared) this.childCount += 1;
     if (entry.dueMs !== undefined) insertSorted(this.#timed, record, dueMsOf);
     this.#listener?.onStep(record);
   }
@@ -268,6 +305,7 @@ export class History {
 
   #take(record: StepRecord, entry: Entry, arrival: Arrival): void {
     record.taken = arrival;
+    this.#untouched.push(record);
     this.#end(record, entry, arrival.data);
   }
 
@@ -329,7 +367,7 @@ export class History {
     for (const { undo } of this.owed) if (undo?.state === 'failed') undo.state = 'due';
   }
 
-  #retry({ force }: Entry): void {
+  #retry(entry: Entry): void {
     for (const name of this.#failedSteps ?? []) {
       const record = this.steps.get(name);
       if (record?.end === undefined || name === this.interrupt?.name) continue;
@@ -337,20 +375,26 @@ export class History {
       Object.assign(record, { state: 'due', failures: 0 });
       record.end = record.result = record.taken = undefined;
     }
-    if (force) for (const name of this.blocked?.steps ?? []) this.#drop(this.steps.get(name));
+    if (this.blocked === undefined) this.assumeThrow();
+    else if (entry.force)
+      for (const name of this.blocked.steps!) this.#drop(entry, this.steps.get(name));
     if (this.#failedSteps !== undefined) this.interrupt = undefined;
     this.#failedSteps = undefined;
     this.blockedCount = 0;
     this.revision += 1;
   }
 
-  #drop(record: StepRecord | undefined): void {
+  #drop(entry: Entry, record: StepRecord | undefined): void {
     if (record === undefined) return;
     this.#stopWaiting(record);
     this.#nextRound(record);
     this.steps.delete(record.name);
     record.isDropped = true;
     this.#listener?.onDrop(record);
+    if (record === this.#lastAction) this.#lastAction = undefined;
+    if (!this.#untouched.includes(record)) return;
+    this.#untouched.splice(this.#untouched.indexOf(record), 1);
+    this.#offer(entry, record.taken!);
   }
 
   #end(record: StepRecord, entry: Entry, result: unknown, error?: StepFailure): void {
@@ -362,6 +406,7 @@ export class History {
     else {
       record.state = error === undefined ? 'completed' : 'failed';
       record.end = entry;
+      record.endPosition = this.length;
       record.order = this.endCount++;
       if (error === undefined && record.kind !== 'undo') this.#lastCompleted = record;
     }
@@ -375,6 +420,7 @@ export class History {
     if (entry.dueMs !== undefined) this.#timed.splice(this.#timed.indexOf(record), 1);
     if (entry.kind === 'wait') for (const it of eventsOf(entry)) this.#waits.remove(it, record);
     if (entry.kind === 'call') this.openCalls.remove(entry.job!, record);
+    if (entry.kind === 'call' && !entry.shared) this.childCount -= 1;
   }
 }
 

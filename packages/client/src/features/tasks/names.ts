@@ -25,6 +25,8 @@ export class Names {
   readonly #history: History;
   readonly #taken = new Set<string>();
   readonly #uses = new Map<string, Uses>();
+  /** For each input, how many of its stored calls are taken. */
+  #callCounts: Map<string, number> | undefined;
   /** The latest step that was asked for while no other was open. */
   #alone: Step | undefined;
 
@@ -60,7 +62,7 @@ export class Names {
     uses.hasUndo ||= step.asked.undo !== undefined;
     if (uses.count === 1) return undefined;
     if (uses.hasChanged) return this.ambiguity(earlier);
-    const isMixable = kind === 'run' && uses.hasOverlapped && !this.#isOldRepeat(given);
+    const isMixable = kind === 'run' && uses.hasOverlapped && !this.#history.hasOldRepeat(given);
     if (!isMixable && !uses.hasUndo) return undefined;
     step.refusal = isMixable
       ? `its name repeats while other steps are open, so a replay could mix up their results: ${CURE}`
@@ -80,11 +82,10 @@ export class Names {
    * @param hasSettled whether the code has asked for all steps that it can now.
    */
   assign(step: Step, hasSettled: boolean): boolean {
-    const { steps, callsByInput } = this.#history;
+    const { steps } = this.#history;
     const { input } = step.asked;
     const uses = this.#uses.get(step.given)!;
-    const isFree = ({ name, isDropped }: StepRecord): boolean => !isDropped && !this.has(name);
-    const own = input === undefined ? undefined : callsByInput.get(input).find(isFree);
+    const own = input === undefined ? undefined : this.#freeCall(input);
     const name = own?.name ?? this.#nextName(uses);
     const storedInput = steps.get(name)?.entry.input;
     if (own === undefined && step.kind === 'call' && storedInput !== undefined) {
@@ -108,10 +109,12 @@ export class Names {
     return mismatch(given, message, steps);
   }
 
-  /** Release 0.7.0 has stored such repeats without a check, and its jobs go on. */
-  #isOldRepeat(given: string): boolean {
-    const second = this.#history.steps.get(`${given}#2`);
-    return second !== undefined && !second.entry.checked;
+  #freeCall(input: string): StepRecord | undefined {
+    const calls = this.#history.callsByInput.get(input);
+    let at = this.#callCounts?.get(input) ?? 0;
+    while (at < calls.length && (calls[at]!.isDropped || this.has(calls[at]!.name))) at += 1;
+    if (at > 0) (this.#callCounts ??= new Map()).set(input, at);
+    return calls[at];
   }
 
   #nextName(uses: Uses): string {

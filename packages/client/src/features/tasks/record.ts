@@ -25,6 +25,8 @@ export class StepRecord {
   state: 'due' | 'waiting' | 'undoing' | 'completed' | 'failed' = 'due';
   /** Where in the history it has begun. */
   position: number;
+  /** Where it has ended. */
+  endPosition = 0;
   /** Its place among the steps that have ended. */
   order = -1;
   attempts = 0;
@@ -43,6 +45,8 @@ export class StepRecord {
   isSpared = false;
   /** Whether its child has failed, and can be opened again. */
   isChildFailed = false;
+  /** The hash under which a call is listed. */
+  input: string | undefined;
   /** The event that has ended a wait. */
   taken: Arrival | undefined;
   undoState: 'owed' | 'done' | 'skipped' | undefined;
@@ -80,10 +84,6 @@ export function insertSorted<T>(list: T[], item: T, rankOf: (item: T) => number)
 /** Lists by key. No list stays empty, and most jobs need none. */
 export class Lists<T> {
   #lists: Map<string, T[]> | undefined;
-
-  get size(): number {
-    return this.#lists?.size ?? 0;
-  }
 
   get(key: string): readonly T[] {
     return this.#lists?.get(key) ?? [];

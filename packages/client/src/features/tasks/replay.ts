@@ -46,8 +46,9 @@ export class Replay implements HistoryListener {
   /** The runs and calls that the code has asked for last, and has got last. */
   lastAction: Step | undefined;
   lastDelivered: string | undefined;
-  /** The code gets no outcome while a call is being submitted, or a race could end the job before that. */
-  readonly #submitting = new Set<Step>();
+  deliveredCount = 0;
+  /** How many steps the code had asked for when {@link unnamed} was last looked at. */
+  #namedCount = 0;
   /** The failures that the code gets, although the history does not have them. */
   #unstored: Map<string, StepRecord> | undefined;
 
@@ -56,6 +57,7 @@ export class Replay implements HistoryListener {
     if (this.names.count >= ASKS_MAX) throw new StepError(FULL);
     const isCompensating = this.reactions.onAsk() && (kind === 'run' || kind === 'call');
     const step = new Step(given, kind, asked, asked.isCancellable ?? !isCompensating);
+    step.askedAfter = this.deliveredCount;
     const block = this.names.use(step, this.open);
     this.waits.onAsk(step);
     if (this.names.assign(step, false)) this.#open(step, block);
@@ -66,12 +68,14 @@ export class Replay implements HistoryListener {
   /** The code has done all that it can. */
   onSettled(): void {
     this.waits.turn += 1;
-    if (this.unnamed.length === 0) return;
+    if (this.unnamed.length === 0 || this.#namedCount === this.names.count + this.unnamed.length)
+      return;
     this.unnamed = this.unnamed.filter((step) => {
       const isNamed = this.names.assign(step, true);
       if (isNamed) this.#open(step, undefined);
       return !isNamed;
     });
+    this.#namedCount = this.names.count + this.unnamed.length;
   }
 
   /** Whether the code waits for a step. */
@@ -92,8 +96,21 @@ export class Replay implements HistoryListener {
 
   /** Whether a step of {@link due} may be started, or at least be rejected. */
   mayStart(step: Step): boolean {
-    if (this.history.abort !== undefined || this.block !== undefined) return false;
-    return this.guards.size === 0 || step.cancellation !== undefined;
+    if (!this.mayStartAny) return false;
+    return step.cancellation !== undefined || (this.guards.size === 0 && !this.rivalOf(step));
+  }
+
+  get mayStartAny(): boolean {
+    const { abort, cancellation } = this.history;
+    return (
+      (abort ?? this.block) === undefined && (this.guards.size === 0 || cancellation !== undefined)
+    );
+  }
+
+  /** A stored wait that the code has not reached, and which would keep an event from this one. */
+  rivalOf({ asked }: Step): StepRecord | undefined {
+    const rivals = asked.events?.flatMap((it) => this.history.holdersOf(it));
+    return rivals?.find(({ name }) => !this.names.has(name));
   }
 
   /** Takes a step from {@link due}, and starts or rejects it. */
@@ -113,10 +130,7 @@ export class Replay implements HistoryListener {
         ...(!isCancellable && { cancellable: false }),
         ...(name !== step.given && { checked: true }),
       });
-    else {
-      if (step.kind === 'call') this.#submitting.add(step);
-      step.asked.start(step);
-    }
+    else step.asked.start(step);
   }
 
   /** Queues the entry of an attempt. */
@@ -148,7 +162,7 @@ export class Replay implements HistoryListener {
   get canDeliver(): boolean {
     if (this.ended.length === 0) return false;
     if (this.history.abort !== undefined) return this.undos.unreached !== undefined;
-    return this.block === undefined && this.#submitting.size === 0;
+    return this.block === undefined;
   }
 
   /**
@@ -160,8 +174,9 @@ export class Replay implements HistoryListener {
     const record = step.record!;
     this.open.delete(step.name);
     this.lastDelivered = step.name;
+    this.deliveredCount += 1;
     this.reactions.onDeliver(step);
-    if (step.kind === 'wait') this.waits.onDeliver(step);
+    this.waits.onDeliver(step);
     if (record.error === undefined) step.resolve(record.result);
     else {
       // The code may await this step later, or never.
@@ -186,7 +201,6 @@ export class Replay implements HistoryListener {
     step.draft = undefined;
     this.drafted.delete(step);
     if (step.kind === 'undo') return;
-    this.#submitting.delete(step);
     if (record.state === 'due') this.due.add(step);
     else this.due.delete(step);
     if (record.state === 'undoing') this.undos.onFailed(record);
@@ -233,6 +247,9 @@ export class Replay implements HistoryListener {
     if (cancellation !== undefined && isCancellable && this.#rejects(cancellation, kind))
       step.cancellation = cancellation;
     if (record === undefined) {
+      // After a hang, only a compensation runs.
+      if (interrupt !== undefined && cancellation === undefined && isCancellable)
+        return this.#failUnstored(step, interrupt.error as StepFailure, undefined);
       const isFull = history.isFull || this.names.count > HISTORY_MAX.steps;
       if (!isFull || !isCancellable) this.due.add(step);
       else

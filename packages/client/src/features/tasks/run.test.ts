@@ -309,6 +309,7 @@ const LISTENERS = {
     for (const got = []; ;) {
       const early = wait();
       await remind();
+      await remind();
       if (got.push(await early) === COUNT) return got;
     }
   },
@@ -416,6 +417,39 @@ test('the repeated names and the lost waits that release 0.7.0 has stored go on'
       return [...numbers, await step.waitForEvent('w', signal)];
     };
   expect(await play(job, code)).toEqual({ result: [1, 2, 3, 'yes'] });
+});
+
+test('a job whose refund release 0.7.0 has stored before a failure does not go on', async () => {
+  const job = new MemoryJob();
+  for (const entry of [old('charge'), old('refund'), { kind: 'retry' }]) job.append(entry);
+  const code =
+    () =>
+    (_, { step }) =>
+      step.run('charge', () => 0).then(() => step.run('ship', () => 0));
+  expect(await play(job, code)).toEqual({ result: 'blocked' });
+});
+
+test('the children of a fan-out run side by side', async () => {
+  const job = new MemoryJob();
+  const code =
+    () =>
+    (_, { step }) =>
+      Promise.all(
+        [1, 2, 3].map((n) =>
+          step.run(`a ${n}`, () => n).then(() => step.call(`c ${n}`, child, { ms: 10 })),
+        ),
+      );
+  await play(job, code);
+  expect(job.clockMs).toBe(10);
+});
+
+test('a wait is refused after all() has dropped an event', async () => {
+  const job = jobWith([0]);
+  const listen = async (step, _remind, wait) => {
+    await Promise.all([wait(), step.call('no', child, { ms: 5, fails: true })]).catch(() => {});
+    return wait();
+  };
+  expect((await play(job, listening(job, listen))).error).toContain('the earlier wait');
 });
 
 test.each([0, 1, 300])(

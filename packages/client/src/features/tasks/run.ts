@@ -9,13 +9,13 @@ import {
 } from '../../consume/failure.ts';
 import { handlerTimeout, UNWIND_MS } from '../../consume/handler-context.ts';
 import type { AttemptListener } from '../../consume/handler-context.ts';
-import { messageOf, QueenError } from '../../errors.ts';
+import { messageOf } from '../../errors.ts';
 import { SUSPENDED, TICK_MS } from '../jobs/attempt.ts';
 import { StepAttempt } from './attempt.ts';
 import type { StepHost } from './attempt.ts';
 import { Context } from './context.ts';
 import type { Definition } from './definition.ts';
-import { afterHang, nextAction } from './ending.ts';
+import { afterHang, jobEnded, nextAction } from './ending.ts';
 import type { Action, Outcome } from './ending.ts';
 import type { Draft, StepKind } from './entries.ts';
 import { check, copyOf, noteOf, withChanges } from './input.ts';
@@ -177,6 +177,7 @@ export class Run implements StepHost, AttemptListener {
     } else if (port.crash?.hang !== undefined) {
       this.#halt = { error: port.crash.error, isOver: true, hang: port.crash.hang };
     } else if (!this.#hasBegun) {
+      if (port.job.attempt > 1) history.assumeThrow();
       // A first step may have been cut off, and must be compensated. Code that takes only its input has none.
       const isCutOff = history.cancellation !== undefined && history.steps.size === 0;
       if (isCutOff) this.#onCancel(history.cancellation);
@@ -203,7 +204,7 @@ export class Run implements StepHost, AttemptListener {
       this.#isCodesTurn = true;
       const result = await run!(parsed, context);
       this.#outcome ??= { result: output ? await check('result', output, result) : result };
-      if (this.#running.size > 0) this.#callOff(new QueenError('job_ended', 'the job has ended'));
+      if (this.#running.size > 0) this.#callOff(jobEnded());
     } catch (error) {
       this.#outcome ??= { error };
     }
@@ -218,11 +219,13 @@ export class Run implements StepHost, AttemptListener {
     try {
       // A validator may change what it gets.
       const parsed = await check('input', this.definition.input!, copyOf(given));
-      if (replay.history.input === undefined) this.#inputNote = noteOf(given, parsed);
-      return parsed;
+      if (replay.history.input !== undefined) return parsed;
+      // The first run gets what a replay will, also in the order of keys.
+      const { changes } = (this.#inputNote = noteOf(given, parsed)).draft;
+      return changes ? withChanges(given, changes) : parsed;
     } catch (error) {
       if (replay.history.steps.size > 0 && error instanceof NonRetryableError)
-        replay.block = mismatch(undefined, `${error.message}: roll back`);
+        replay.block = mismatch(undefined, `${error.message}: deploy a schema that accepts it`);
       throw error;
     }
   }
@@ -257,7 +260,7 @@ export class Run implements StepHost, AttemptListener {
     const isLive = this.port !== undefined && this.#request !== 'exclusive';
     if (isLive && (this.#outcome ?? this.#halt) === undefined) {
       const runningCount = this.#running.size;
-      for (const step of replay.due) this.#start(step);
+      if (replay.mayStartAny) for (const step of replay.due) this.#start(step);
       this.#undoFailed();
       if (!this.runtime.isScopeAsync && this.#running.size > runningCount) return this.#settle();
       if (replay.canDeliver) {
@@ -301,7 +304,7 @@ export class Run implements StepHost, AttemptListener {
       return;
     }
     if (this.#isSettling && !isEnding) return;
-    const action = nextAction(replay, this.#outcome, port.job.isLastAttempt);
+    const action = nextAction(replay, this.#outcome, port.job);
     if (action !== undefined) void this.#act(action);
     else if (replay.history.abort !== undefined) return;
     else if (replay.due.size > 0 || replay.undos.isDue) this.#detach().reject(GIVE_BACK);
@@ -313,7 +316,9 @@ export class Run implements StepHost, AttemptListener {
     const { isLastAttempt } = this.port!.job;
     // After a lost lease, the broker may still accept the result.
     const action =
-      error === GIVE_BACK && this.#outcome ? nextAction(replay, this.#outcome, false) : undefined;
+      error === GIVE_BACK && this.#outcome
+        ? nextAction(replay, this.#outcome, this.port!.job)
+        : undefined;
     if (action?.kind === 'complete') void this.#act(action);
     else if (hang !== undefined && (isLastAttempt || replay.history.cancellation !== undefined))
       void this.#act(afterHang(replay, error, hang.after));

@@ -29,7 +29,7 @@ export function mismatch(name: string | undefined, message: string, steps?: stri
   return { name, steps: steps ?? (name === undefined ? [] : [name]), error };
 }
 
-/** The promise of a step. It tells when the code comes to the error of a failed step. */
+/** The promise of a step. It tells when the code comes to an outcome that it has been given. */
 export class StepPromise extends Promise<unknown> {
   onRead: (() => void) | undefined;
 
@@ -56,6 +56,8 @@ export class Step {
   resolve!: (result: unknown) => void;
   reject!: (error: unknown) => void;
   record: StepRecord | undefined;
+  /** How many outcomes the code had got when it asked for this step. */
+  askedAfter = 0;
   /** It fails the step, unless an attempt that is running succeeds. */
   cancellation: Cancellation | undefined;
   /** It fails the step in place of its first attempt. */

@@ -2,6 +2,7 @@
 
 import { NonRetryableError } from '../../consume/failure.ts';
 import { invalidArgument, messageOf } from '../../errors.ts';
+import { parseExact, stringifyExact } from '../../input/exact-json.ts';
 import { encodePayload } from '../../produce/items.ts';
 import { makeAttempt, StepAttempt } from './attempt.ts';
 import type { StepHost } from './attempt.ts';
@@ -219,7 +220,7 @@ async function parseEvent(step: Step, { schema }: TaskEvent, data: unknown): Pro
 function hashOfCall(name: unknown, { policy }: Definition, input: unknown): string | undefined {
   let text: string;
   try {
-    text = encodePayload([name, policy.queue, input ?? null]);
+    text = stringifyExact(sorted(parseExact(encodePayload([name, policy.queue, input ?? null]))))!;
   } catch {
     return undefined;
   }
@@ -229,6 +230,14 @@ function hashOfCall(name: unknown, { policy }: Definition, input: unknown): stri
     second = Math.imul(second ^ text.charCodeAt(i), 0x5bd1e995) ^ (second >>> 15);
   }
   return `${(first >>> 0).toString(36)}-${(second >>> 0).toString(36)}`;
+}
+
+/** The order of keys makes no other input. */
+function sorted(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(sorted);
+  const members = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(members.map(([key, it]) => [key, sorted(it)]));
 }
 
 function readCancellable(given: unknown): boolean | undefined {

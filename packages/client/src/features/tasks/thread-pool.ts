@@ -94,6 +94,8 @@ interface Watch {
   lastDelivered: string | undefined;
   /** It resolves with whether the latest request has suspended the job. */
   request: Promise<boolean> | undefined;
+  /** The failures that the thread has got, until it has stored an entry. */
+  unstored: ReadonlySet<string> | undefined;
   silentTicks: number;
   /** The silent tick at which the job was found to be cancelled. */
   cancelledTick: number | undefined;
@@ -135,6 +137,7 @@ class TaskThread implements AttemptListener {
       steps: new Map(),
       lastDelivered: undefined,
       request: undefined,
+      unstored: crash?.steps,
       silentTicks: 0,
       cancelledTick: undefined,
       isLeftBehind: false,
@@ -180,9 +183,10 @@ class TaskThread implements AttemptListener {
     const { port, done, steps, lastDelivered: after, cancelledTick } = watch;
     const hang = steps.size === 0 ? { after } : undefined;
     const hasSteps = port.job.hasHistory || !hang || (after ?? cancelledTick) !== undefined;
+    const failing = new Set([...(watch.unstored ?? []), ...(failed ?? steps.keys())]);
     if (isSuspended) done.resolve(SUSPENDED);
     else if (error === GIVE_BACK || !hasSteps) done.reject(taskFailure(error));
-    else done.resolve(new Crashed({ error, steps: new Set(failed ?? steps.keys()), hang }));
+    else done.resolve(new Crashed({ error, steps: failing, hang }));
   }
 
   /** A job that this worker has lost must not keep a thread. */
@@ -258,6 +262,7 @@ class TaskThread implements AttemptListener {
     try {
       const [first, second] = args;
       if (method === 'exchange') {
+        if ((first as StepsRequest).entries.length > 0) watch.unstored = undefined;
         const request = port.exchange(first as StepsRequest);
         watch.request = request.then(
           ({ status }) => status === 'suspended',

@@ -13,6 +13,8 @@ export class Undos {
   readonly #history: History;
   /** The steps that have an undo, by name. */
   #declared: Map<string, Step> | undefined;
+  /** Those of their names for which the history may lack the undo. */
+  readonly #unowed = new Set<string>();
   /** The steps that have failed for good, and whose errors wait for their undos. */
   #failed: StepRecord[] = [];
 
@@ -22,6 +24,7 @@ export class Undos {
 
   add(step: Step): void {
     (this.#declared ??= new Map()).set(step.name, step);
+    this.#unowed.add(step.name);
   }
 
   onFailed(record: StepRecord): void {
@@ -63,13 +66,14 @@ export class Undos {
 
   /** The stored steps that may have had an effect, and to which a deploy has added an undo. */
   get added(): StepRecord[] {
-    const records = [...(this.#declared?.keys() ?? [])].map((it) => this.#history.steps.get(it));
-    return records.filter(
-      (it): it is StepRecord =>
-        it !== undefined &&
-        it.undoState === undefined &&
-        (it.kind === 'call' ? it.state === 'completed' : !it.entry.unstarted),
-    );
+    const added: StepRecord[] = [];
+    for (const name of this.#unowed) {
+      const it = this.#history.steps.get(name);
+      if (it?.undoState !== undefined || it?.entry.unstarted) this.#unowed.delete(name);
+      else if (it?.kind === 'run' || it?.state === 'completed') added.push(it);
+      else if (it?.state === 'failed') this.#unowed.delete(name);
+    }
+    return added;
   }
 
   /** Why the undo of a step cannot run. */

@@ -1,4 +1,4 @@
-// Refuses a wait whose event an earlier wait could take, or may have taken, without the code seeing it.
+// Refuses a wait whose event an earlier wait could take, or may have taken without the code using it.
 
 import type { Step } from './step.ts';
 
@@ -6,8 +6,6 @@ import type { Step } from './step.ts';
 interface Waiting {
   readonly step: Step;
   readonly askedTurn: number;
-  /** The turn in which it has ended, if the code had gone on without it by then. */
-  lateTurn: number | undefined;
 }
 
 /** The waits of one run. */
@@ -17,40 +15,46 @@ export class Waits {
   /** The latest turn in which the code has asked for a step. */
   #askedTurn = 0;
   #byEvent: Map<string, Waiting> | undefined;
-  #late: Waiting | undefined;
+  /** The waits that have given their events, which count as used if the code asks for a step by that turn. */
+  #given: { readonly step: Step; readonly byTurn: number }[] = [];
 
   /** Sets the `refusal` of a second wait for one event. */
   onAsk(step: Step): void {
-    // The code acts on the event that it has just got.
-    if (this.#late?.lateTurn === this.turn) this.#remove(this.#late.step);
+    for (const it of this.#given.splice(0)) if (this.turn <= it.byTurn) this.forget(it.step);
     this.#askedTurn = this.turn;
     const { events } = step.asked;
     if (events === undefined) return;
-    const byEvent = (this.#byEvent ??= new Map());
+    const byEvent = (this.#byEvent ??= new Map<string, Waiting>());
     const event = events.find((it) => byEvent.has(it));
-    if (event === undefined) {
-      const waiting = { step, askedTurn: this.turn, lateTurn: undefined };
-      for (const it of events) byEvent.set(it, waiting);
-    } else
+    if (event === undefined)
+      for (const it of events) byEvent.set(it, { step, askedTurn: this.turn });
+    else
       step.refusal = `the earlier wait "${byEvent.get(event)!.step.name}" can take its event "${event}". In place of Promise.race, use the option timeout or a list of events, and await a wait before you start further steps. Parallel branches need an event each`;
   }
 
-  /** The code gets the outcome of a wait. */
+  /** The code gets the outcome of a step. */
   onDeliver(step: Step): void {
-    const waiting = this.#byEvent?.get(step.asked.events![0]!);
-    if (waiting?.step !== step) return;
-    if (waiting.askedTurn === this.#askedTurn || step.record!.taken === undefined)
-      this.#remove(step);
-    else (this.#late = waiting).lateTurn = this.turn;
+    const { error, taken } = step.record!;
+    // A `Promise.all` that fails drops the events that it has got.
+    if (error !== undefined) this.#given = [];
+    const waiting = this.#waitingOf(step);
+    if (waiting === undefined) return;
+    if (taken === undefined) return this.forget(step);
+    // If the code has gone on without the wait, the wait may have lost a race.
+    this.#given.push({
+      step,
+      byTurn: waiting.askedTurn === this.#askedTurn ? Infinity : this.turn,
+    });
+    step.promise.onRead = () => this.forget(step);
   }
 
-  /** For a wait that will take no event. */
+  /** For a wait that keeps no event from a later one. */
   forget(step: Step): void {
-    if (this.#byEvent?.get(step.asked.events![0]!)?.step === step) this.#remove(step);
+    if (this.#waitingOf(step)) for (const event of step.asked.events!) this.#byEvent!.delete(event);
   }
 
-  #remove(step: Step): void {
-    for (const event of step.asked.events!) this.#byEvent!.delete(event);
-    this.#late = undefined;
+  #waitingOf(step: Step): Waiting | undefined {
+    const waiting = step.kind === 'wait' ? this.#byEvent?.get(step.asked.events![0]!) : undefined;
+    return waiting?.step === step ? waiting : undefined;
   }
 }
