@@ -18,7 +18,9 @@ const OPEN =
   `push pushDelayed pushConditional popQueue popPartition ack ackBatch ackLeases extendLease renewReceipts
   transaction transactionConditional watch kvCall kvGet kvPut kvDelete writeTimers listTimers peekTimer cancelTimer
   submitJobs listJobs countJobs readJobs getJob getJobResults cancelJob reportJobProgress completeJob
-  watchJob writeJobSteps getJobHistory sendJobEvent pausePoolKey pauseKeyOfPartition`.split(/\s+/);
+  watchJob writeJobSteps getJobHistory sendJobEvent unblockJobs pausePoolKey pauseKeyOfPartition`.split(
+    /\s+/,
+  );
 
 async function start(policy = {}, env = {}) {
   const broker = await createTestBroker({ env: { ...JWT_ENV, ...env } });

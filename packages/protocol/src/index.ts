@@ -209,7 +209,7 @@ export { newSettleOutcome } from './entry/outcomes/receipt-outcome.ts';
 export { singleEffects, type SingleEffect } from './entry/single-effects.ts';
 export { BrokerError, ERRORS, type ErrorCode } from './errors.ts';
 export { Calendar, type ClockStep } from './features/clock/calendar.ts';
-export { capabilitiesAt } from './features/cluster-version/capabilities.ts';
+export { capabilitiesAt, versionOfCapability } from './features/cluster-version/capabilities.ts';
 export { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from './features/cluster-version/feature.ts';
 export { raisedVersionOf } from './features/cluster-version/raised-version.ts';
 export {
@@ -248,14 +248,15 @@ export {
   jobTransactionId,
   mintedJobId,
   resultSize,
+  STACK_MARK,
   TASK_GROUP,
 } from './features/jobs/convention.ts';
 export type { JobHolder, JobReport, JobState } from './features/jobs/convention.ts';
 export type { JobItem, JobsCommand, JobsOutcome } from './features/jobs/feature.ts';
-export { bytesOfWrite } from './features/jobs/history.ts';
+export { bytesOfWrite, versionOfWrite } from './features/jobs/history.ts';
 export type { HistoryWrite, HistoryWritten, SentEntry } from './features/jobs/history.ts';
-export { parseEvent, parseWrites } from './features/jobs/history-request.ts';
-export type { SentWrite } from './features/jobs/history-request.ts';
+export { parseEvent, parseWrites, type SentWrite } from './features/jobs/history-request.ts';
+export { SkippedUndos } from './features/jobs/skipped-undos.ts';
 export { parseJobValue, type JobValue } from './features/jobs/kv-value.ts';
 export { isMarked, stepAt } from './features/jobs/marks.ts';
 export { parseReport } from './features/jobs/report.ts';

@@ -240,7 +240,8 @@ export interface Routes {
   'GET /api/v1/jobs/:jobId': { query: 'wait' | 'timeout' | 'payload'; response: JobFields };
   'GET /api/v1/jobs/:jobId/results': { query: 'from'; response: JobResults };
   'POST /api/v1/jobs/:jobId/cancel': { query: 'force'; response: CancelledJob };
-  'POST /api/v1/jobs/:jobId/retry': { query: 'dependents'; response: RetriedJob };
+  'POST /api/v1/jobs/:jobId/retry': { query: 'dependents' | 'force'; response: RetriedJob };
+  'POST /api/v1/jobs/unblock': { body: UnblockJobsBody; response: UnblockedJobs };
   'POST /api/v1/jobs/:jobId/progress': { body: JobProgressBody; response: ChangedJob };
   'POST /api/v1/jobs/:jobId/complete': { body: JobCompletionBody; response: ChangedJob };
   'POST /api/v1/jobs/steps': { body: JobWritesBody; response: JobWrites };
@@ -2304,10 +2305,10 @@ export type JobFields = {
   /** The end of its delay. */
   readonly dueAt?: string | undefined;
   readonly dependsOn?: readonly string[] | undefined;
-  readonly waitingFor?: 'delay' | 'dependencies' | 'step' | 'result' | undefined;
+  readonly waitingFor?: 'delay' | 'dependencies' | 'step' | 'blocked' | 'result' | undefined;
   /** When it is cancelled if it is still open. */
   readonly deadlineAt?: string | undefined;
-  /** When its wait for a step ends at the latest. */
+  /** When its wait for a step, or its block, ends at the latest. */
   readonly wakeAt?: string | undefined;
   /** The number of entries in its history. */
   readonly historyLength?: number | undefined;
@@ -2315,8 +2316,12 @@ export type JobFields = {
   readonly cancelRequested?: boolean | undefined;
   /** Its deadline has cancelled it. */
   readonly deadlinePassed?: boolean | undefined;
-  /** It has failed with a step and has run later ones, so it cannot be retried. */
+  /** It has failed, and has run undos or later steps, so it cannot be retried. */
   readonly compensated?: boolean | undefined;
+  /** While it is open: the undos that run unless it completes. */
+  readonly undosOwed?: number | undefined;
+  /** The steps whose undos a forced retry or end has skipped. Only where a route returns one job. */
+  readonly undosSkipped?: readonly string[] | undefined;
   /** It is `running`, but its lease has expired, so the next pop may deliver it again. */
   readonly leaseExpired?: boolean | undefined;
   /** The job that has submitted it as a child. */
@@ -2329,7 +2334,7 @@ export type JobFields = {
   readonly resultLost?: boolean | undefined;
   /** In a list: this node cannot decrypt its progress, result and error. */
   readonly unreadable?: boolean | undefined;
-  /** Why its latest attempt failed, or the cause of its end. */
+  /** Why its latest attempt failed or it is blocked, or the cause of its end. */
   readonly error?: string | undefined;
   readonly errorStack?: string | undefined;
   /** The result of a job: any JSON value, as large as a message. */
@@ -3000,6 +3005,11 @@ type CancelledJob = { cancelled: boolean; job: JobFields };
 
 type RetriedJob = { retried: boolean; job: JobFields };
 
+type UnblockedJobs = {
+  /** How many jobs are blocked now. */
+  blocked: number;
+};
+
 type ChangedJob = {
   state:
     | 'waiting'
@@ -3590,7 +3600,14 @@ type HistoryEntry = {
     | 'sleep'
     | 'wait'
     | 'call'
+    | 'start'
+    | 'undo'
     | 'failure'
+    | 'abort'
+    | 'cancelCalls'
+    | 'blocked'
+    | 'interrupt'
+    | 'input'
     | 'event'
     | 'child'
     | 'timer'
@@ -3600,17 +3617,28 @@ type HistoryEntry = {
   name?: string;
   /** The name of an event, or of those that a `wait` takes. */
   event?: string;
+  /** Of a `wait`, in place of `event`: 1 to 32 names. */
+  events?: string[];
+  /** Of a `start` or a `call`: the step has an undo. */
+  undo?: boolean;
+  cancellable?: boolean;
+  /** Of an `undo`: it has not run. */
+  skipped?: boolean;
+  /** Of a `call`: a hash of up to 64 characters. */
+  input?: string;
   result?: unknown;
   error?: unknown;
   durationMs?: number;
-  /** Until a sleep, a wait or a failed attempt ends. */
+  /** Until a sleep, a wait, a failed attempt or a block ends. */
   delayMs?: number;
-  /** Of a `failure`: the steps that a retry repeats. */
+  /** Of a `failure`: the steps that a retry repeats. Of a `blocked`: those that a forced one drops. */
   steps?: string[];
-  /** Of a `failure`: it forbids a retry. */
+  /** Of a `failure` or a `child`: it forbids a retry. */
   final?: boolean;
   /** The id of a child. */
   job?: string;
+  /** Of a `call`: the job does not own its child. */
+  shared?: boolean;
   /** How a `child` has ended. */
   state?:
     | 'waiting'
@@ -3621,7 +3649,12 @@ type HistoryEntry = {
     | 'purged'
     | 'expired'
     | 'erased'
-    | 'removed';
+    | 'removed'
+    | 'detached';
+  /** Of a failed `child`: only its result is missing, so its undo is owed. */
+  completed?: boolean;
+  /** Of a `retry`. */
+  force?: boolean;
   /** Of an `event`. */
   data?: unknown;
   /** Of a `cancel`: `job_cancelled` or `job_deadline`. */
@@ -4332,6 +4365,8 @@ type ReadJobsBody = {
   readonly resume?: boolean | null | undefined;
 };
 
+type UnblockJobsBody = { readonly queue: string };
+
 type JobProgressBody = {
   /** Any JSON value of at most 1 KiB. Without it, the stored one stays. */
   readonly progress?: unknown;
@@ -4362,19 +4397,40 @@ type JobWritesBody = {
     readonly epoch?: number | null | undefined;
     readonly entries?:
       | readonly {
-          readonly kind: 'run' | 'sleep' | 'wait' | 'call' | 'failure';
+          readonly kind:
+            | 'run'
+            | 'sleep'
+            | 'wait'
+            | 'call'
+            | 'start'
+            | 'undo'
+            | 'failure'
+            | 'abort'
+            | 'cancelCalls'
+            | 'blocked'
+            | 'interrupt'
+            | 'input';
           /** Of the step. */
           readonly name?: string | undefined;
           /** The name of an event, or of those that a `wait` takes. */
           readonly event?: string | undefined;
+          /** Of a `wait`, in place of `event`: 1 to 32 names. */
+          readonly events?: readonly string[] | undefined;
+          /** Of a `start` or a `call`: the step has an undo. */
+          readonly undo?: boolean | undefined;
+          readonly cancellable?: boolean | undefined;
+          /** Of an `undo`: it has not run. */
+          readonly skipped?: boolean | undefined;
+          /** Of a `call`: a hash of up to 64 characters. */
+          readonly input?: string | undefined;
           readonly result?: unknown;
           readonly error?: unknown;
           readonly durationMs?: number | undefined;
-          /** Until a sleep, a wait or a failed attempt ends. */
+          /** Until a sleep, a wait, a failed attempt or a block ends. */
           readonly delayMs?: number | undefined;
-          /** Of a `failure`: the steps that a retry repeats. */
+          /** Of a `failure`: the steps that a retry repeats. Of a `blocked`: those that a forced one drops. */
           readonly steps?: readonly string[] | undefined;
-          /** Of a `failure`: it forbids a retry. */
+          /** Of a `failure` or a `child`: it forbids a retry. */
           readonly final?: boolean | undefined;
           /** The child of a `call`. */
           readonly job?: JobSubmission | undefined;

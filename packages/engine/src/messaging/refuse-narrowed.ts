@@ -76,6 +76,8 @@ class Check {
       return deniedNeed(layers, needs);
     }
     if (command.kind === 'jobs') return deniedNeed(layers, command.items.flatMap(needsOfJob));
+    if (command.kind === 'unblockJobs')
+      return deniedNeed(layers, [{ kind: 'queue', op: 'consume', name: command.queue }]);
     if (checksOwnGrants(command)) return undefined;
     if (command.kind !== 'transaction') return this.#problemOfSettling(command);
     const { acks, settles = [], push, riders = [], requiredReceipts } = command;

@@ -342,6 +342,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
     ],
     post('/jobs/steps', { jobs: [{ id: 'running' }] }),
   ],
+  unblockJobs: [post('/jobs/unblock', { queue: 'orders' })],
   getJobHistory: [get('/jobs/running/history')],
   sendJobEvent: [post('/jobs/running/events', { name: 'e', data: SECRET, id: 'e' })],
   writeTimers: [

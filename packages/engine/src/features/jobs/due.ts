@@ -25,6 +25,7 @@ import { stepAbort } from './children/abort.ts';
 import { hasStaleLinks } from './lifecycle/deadlines.ts';
 import { amend, endJob, raise } from './lifecycle/raise.ts';
 import { keepLink, setSide } from './records/side-rows.ts';
+import { stepWake } from './suspension/blocked.ts';
 import { stepResume } from './suspension/resume.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
@@ -54,9 +55,16 @@ const BRIEF_RECHECK_US = 1_000_000;
 
 /** The side rows that take turns by their first number: a queue, a group, or a job that was cancelled or retried. */
 const WITH_TURNS = new Set(
-  [SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS, SIDE.RESUME, SIDE.ABORT, SIDE.RETRY, SIDE.REPAIR].map(
-    (it) => it.charCodeAt(0),
-  ),
+  [
+    SIDE.SWEEP,
+    SIDE.UNBLOCK,
+    SIDE.CURSORS,
+    SIDE.RESUME,
+    SIDE.ABORT,
+    SIDE.RETRY,
+    SIDE.REPAIR,
+    SIDE.WAKE,
+  ].map((it) => it.charCodeAt(0)),
 );
 
 const JOB = 'job upkeep';
@@ -134,6 +142,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
   else if (kind === SIDE.EVENT) reviewEventId(context, row);
   else if (kind === SIDE.KEEPER) reviewKeptChildren(context, tenant, row);
   else if (kind === SIDE.RESUME) stepResume(context, row.key);
+  else if (kind === SIDE.WAKE) stepWake(context, tenant, row);
   else if (kind === SIDE.ABORT) stepAbort(context, row);
   else if (kind === SIDE.RETRY) stepChildRetry(context, tenant, row);
   else if (kind === SIDE.REPAIR) stepRepair(context, tenant, row);

@@ -22,6 +22,7 @@ import { KEEP_FINISHED, PAGE_EXPIRY, planRemoveJobs } from './finished.ts';
 import { pageCountOf, pagesOf } from './records/checkpoint.ts';
 import { WIDE, lastNumber } from './records/keys.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
+import { planUnblock } from './suspension/blocked.ts';
 import { Jobs } from './records/state.ts';
 import { FAIL_PIPELINES, PIPELINE_REFUSAL } from '../../migrations/pipelines/index.ts';
 
@@ -37,6 +38,7 @@ export const JOBS: EngineFeature = {
     changeJob: planChangeJob,
     removeJobs: planRemoveJobs,
     retryJob: planRetryJob,
+    unblockJobs: planUnblock,
   },
   riders: { jobs: prepareJobs },
   effects: {

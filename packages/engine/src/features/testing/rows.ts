@@ -26,7 +26,7 @@ import * as fc from 'fast-check';
 import type { Envelope, Stamp } from '../../messaging/envelope/envelope.ts';
 import type { Mark } from '../../state/erasure-marks.ts';
 import type { Survivor } from '../../state/survivors.ts';
-import type { History } from '../jobs/history/history.ts';
+import type { Books, History } from '../jobs/history/history.ts';
 import type { Job, JobPlace } from '../jobs/records/record.ts';
 import { PHASES, readPhase } from '../jobs/records/phase.ts';
 import type { TimerRow } from '../timers/state.ts';
@@ -82,7 +82,7 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
     endByUs: orZero(LATER),
     history: maybe(
       recordOf<History>({
-        length: UINT,
+        length: POSITIVE,
         steps: UINT,
         written: UINT,
         openChildren: UINT,
@@ -90,6 +90,15 @@ export const JOB: fc.Arbitrary<Job> = recordOf(
         bytes: UINT,
         chunks: BYTES,
         tail: BYTES,
+        books: maybe(
+          recordOf<Books>({
+            owed: UINT,
+            undoCalls: UINT,
+            marks: UINT,
+            events: UINT,
+            eventBytes: UINT,
+          }),
+        ),
       }),
     ),
   },

@@ -1,13 +1,10 @@
 // The error text of an ack, in the form that dead letters, hand-outs and delivery notes store.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { BrokerError } from '@queen-ts/protocol';
+import { BrokerError, STACK_MARK } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { openText, sealableBytes, sealsTexts, sealText } from '../../state/sealed-text.ts';
 import type { State } from '../../state/state.ts';
-
-/** The line that separates the message of an error from its stack (wire contract §3.1). */
-const STACK_MARK = '\n--- stack ---\n';
 
 /** The line between an error and the data that the broker has attached to it. */
 export const ATTACHMENT_MARK = '\n--- data ---\n';

@@ -32,7 +32,7 @@ test('an entry of the table is listed last, from its version on', () => {
 
 test('no command needs a version that this build lacks', () => {
   const versions = commandKinds().map((kind) =>
-    clusterVersionOf({ kind, acks: [], ops: [], items: [], options: {} }),
+    clusterVersionOf({ kind, acks: [], ops: [], items: [], writes: [], options: {} }),
   );
   expect(Math.min(...versions)).toBe(CLUSTER_VERSION_MIN);
   expect(Math.max(...versions)).toBeLessThanOrEqual(CLUSTER_VERSION_MAX);

@@ -35,10 +35,17 @@ export const JOB_LIMITS = {
   depth: 64,
   /** Most messages in one pop of a queue with jobs, because each may change a record. */
   perPop: 2000,
-  /** Of one job's history. Its entries also include failed attempts, and the ends of waits. */
-  historySteps: 10_000,
-  historyEntries: 100_000,
-  historyBytes: 64 * 1024 * 1024,
+  /** Of one job's history, without its events. The SDKs stop earlier, and leave the rest to steps that cannot be cancelled. */
+  historySteps: 11_000,
+  historyEntries: 110_000,
+  historyBytes: 80 * 1024 * 1024,
+  /** In place of `historyBytes`, for entries of up to `shortEntryBytes`. */
+  historyBytesWithShort: 96 * 1024 * 1024,
+  shortEntryBytes: 8 * 1024,
+  historyEvents: 10_000,
+  historyEventBytes: 64 * 1024 * 1024,
+  entriesPerRequest: 10_000,
+  eventsPerWait: 32,
   stepNameBytes: 256,
 } as const;
 
@@ -107,3 +114,6 @@ export function jobIdIn(transactionId: string): string | undefined {
 
 /** The group in which the SDKs run tasks. */
 export const TASK_GROUP = 'tasks';
+
+/** The line that separates the message of an error from its stack (wire contract §3.1). */
+export const STACK_MARK = '\n--- stack ---\n';

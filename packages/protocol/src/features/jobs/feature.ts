@@ -9,7 +9,14 @@ import { bytesRecord, storedRecord } from '../../records/stored-record.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
 import { JOB_STATES, isLargeResult } from './convention.ts';
 import type { JobHolder, JobReport, JobState } from './convention.ts';
-import { HISTORY_WRITTEN, SEND_EVENT, WRITE_HISTORIES, bytesOfWrite } from './history.ts';
+import {
+  HISTORY_WRITTEN,
+  SEND_EVENT,
+  UNBLOCK_JOBS,
+  WRITE_HISTORIES,
+  bytesOfWrite,
+  versionOfWrite,
+} from './history.ts';
 import type { HistoryWrite } from './history.ts';
 
 /** A job to submit. */
@@ -69,6 +76,7 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
+  clusterVersion: ({ calls }) => versionOfWrite(calls),
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items, calls }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, bytesOfWrite(calls)),
@@ -147,11 +155,13 @@ const RETRY_OUTCOME = storedRecord('retryJob', {
   next: field.optional(field.uint),
 });
 
-/** Opens a failed job again, and on request the jobs that failed with it, in steps. */
+/** Wakes a blocked job. Or it opens a failed one again, and on request the jobs that failed with it, in steps. */
 export interface RetryJobCommand {
   readonly kind: 'retryJob';
   readonly id: string;
   readonly dependents: boolean;
+  /** Lets a blocked job go on without the steps that block it. */
+  readonly force?: true | undefined;
   readonly previous?: RecordOf<typeof RETRY_OUTCOME>;
 }
 
@@ -175,7 +185,7 @@ const ROW = {
 
 /** The feature, as `features.ts` lists it. An effect without a value removes its row. */
 export const JOBS = {
-  commands: [SUBMIT, CHANGE, REMOVE, RETRY, WRITE_HISTORIES, SEND_EVENT],
+  commands: [SUBMIT, CHANGE, REMOVE, RETRY, WRITE_HISTORIES, SEND_EVENT, UNBLOCK_JOBS],
   effects: [
     // A whole record. Only logs of cluster version 6 have it.
     storedRecord('jobSet', ROW),

@@ -3,12 +3,18 @@
 import { concatBytes, encodeUtf8, utf8Size } from '@queen-ts/base';
 import { BrokerError } from '../../errors.ts';
 import { scanBody } from '../../input/operation-list.ts';
-import { FieldNames, SentObject, elementsOf, isArrayAt } from '../../input/sent-object.ts';
+import {
+  FieldNames,
+  SentObject,
+  elementsOf,
+  isArrayAt,
+  scalarOf,
+} from '../../input/sent-object.ts';
 import type { JsonSource } from '../../input/sent-object.ts';
 import { readBoolean, readInteger, readName, readNumber } from '../../input/values.ts';
 import type { Findings } from '../../input/warning.ts';
 import type { TimersContext } from '../timers/request.ts';
-import { JOB_LIMITS } from './convention.ts';
+import { JOB_LIMITS, STACK_MARK } from './convention.ts';
 import type { JobsCommand } from './feature.ts';
 import type { HistoryWrite, JobEventCommand, SentEntry } from './history.ts';
 import { bytesIn, isOddlyNamed, readSources } from './request.ts';
@@ -28,12 +34,18 @@ const ENTRY = new FieldNames([
   'kind',
   'name',
   'event',
+  'events',
+  'undo',
+  'input',
+  'error',
+  'skipped',
   'delayMs',
   'job',
   'final',
   'cancellable',
   'idempotencyKey',
 ]);
+const ERROR = new FieldNames(['name', 'code', 'message', 'stack']);
 const EVENT = new FieldNames(['name', 'data', 'id']);
 
 /** Ten years. */
@@ -41,6 +53,12 @@ const DELAY_MS_MAX = 3650 * 86_400_000;
 
 const ID_LENGTH_MAX = 128;
 const KEY_LENGTH_MAX = 2048;
+const INPUT_LENGTH_MAX = 64;
+
+/** What the error of a job keeps of each part of a worker's error. */
+const ERROR_LENGTH_MAX = 4096;
+
+type Entry = SentObject<typeof ENTRY extends FieldNames<infer Name> ? Name : never>;
 
 const bad = (message: string): BrokerError => new BrokerError('bad_body', message);
 
@@ -59,7 +77,7 @@ export function parseWrites(
 ): SentWrite[] {
   const source = scanBody(body, bad);
   const items = listIn(SentObject.at(source, BODY)?.source('jobs'), 'jobs');
-  const room = { entries: JOB_LIMITS.historySteps, children: JOB_LIMITS.perRequest };
+  const room = { entries: JOB_LIMITS.entriesPerRequest, children: JOB_LIMITS.perRequest };
   const writes = items.map((it, i) => at(`jobs[${i}]`, () => readWrite(it, context, room)));
   findings.needsReview =
     source.scanner.needsReview || writes.some((it) => it.children?.items.some(isOddlyNamed));
@@ -74,15 +92,17 @@ function readWrite(
   const sent = objectAt(source, WRITE);
   const id = readName(sent.get('id'));
   if (id === undefined || id.length > ID_LENGTH_MAX) throw bad('id must be the id of a job');
-  const suspends = readBoolean(sent.get('suspend') ?? false);
-  if (suspends === undefined) throw bad('suspend must be true or false');
+  const suspends = flagIn(sent, 'suspend');
   const jobs: JsonSource[] = [];
   const sources = sent.has('entries') ? listIn(sent.source('entries'), 'entries') : [];
   const entries = sources.map((it, i) => at(`entries[${i}]`, () => readEntry(it, jobs)));
   if ((room.entries -= entries.length) < 0 || (room.children -= jobs.length) < 0) {
-    const limits = `${JOB_LIMITS.historySteps} entries and ${JOB_LIMITS.perRequest} calls`;
+    const limits = `${JOB_LIMITS.entriesPerRequest} entries and ${JOB_LIMITS.perRequest} calls`;
     throw new BrokerError('too_large', `entries: a request may have ${limits}: split it`);
   }
+  const blockedAt = entries.findIndex(({ kind }) => kind === 'blocked');
+  if (blockedAt >= 0 && !(suspends && blockedAt === entries.length - 1))
+    throw bad(`entries[${blockedAt}] blocks the job: send it last, and with "suspend": true`);
   const dueMs = countIn(sent, 'dueMs');
   const holder = sent.get('receipt') ?? sent.get('leaseId');
   const isWrite = suspends || entries.length > 0 || dueMs !== undefined;
@@ -108,36 +128,94 @@ function readEntry(source: JsonSource, jobs: JsonSource[]): SentEntry {
   const { scanner, start } = source;
   const json = scanner.bytes.subarray(start, scanner.skipValue(start));
   const kind = sent.get('kind');
-  if (kind === 'failure') {
-    const isFinal = readBoolean(sent.get('final') ?? false);
-    if (isFinal === undefined) throw bad('final must be true or false');
-    return { kind: isFinal ? 'final' : kind, json, delayMs: undefined };
+  const plain = { json, delayMs: undefined };
+  switch (kind) {
+    case 'run':
+    case 'sleep':
+    case 'wait': {
+      nameIn(sent, 'name');
+      if (kind === 'wait') checkEvents(sent);
+      const delayMs = kind === 'sleep' || sent.has('delayMs') ? delayIn(sent) : undefined;
+      return { kind: kind === 'run' && delayMs !== undefined ? 'attempt' : 'step', json, delayMs };
+    }
+    case 'call':
+      return readCall(sent, jobs);
+    case 'start':
+      nameIn(sent, 'name');
+      return { kind, ...plain, ...marksOfStep(sent) };
+    case 'undo':
+      nameIn(sent, 'name');
+      if (sent.has('delayMs')) return { kind: 'undoAttempt', json, delayMs: delayIn(sent) };
+      if (sent.has('error')) return { kind: 'undoAttempt', ...plain };
+      return { kind, ...plain, isSkipped: flagIn(sent, 'skipped') || undefined };
+    case 'failure':
+      return { kind: flagIn(sent, 'final') ? 'final' : kind, ...plain };
+    case 'abort':
+      return { kind, ...plain, error: sent.has('error') ? errorIn(sent) : undefined };
+    case 'blocked':
+      return { kind, json, delayMs: delayIn(sent), error: errorIn(sent) };
+    case 'cancelCalls':
+      return { kind, ...plain };
+    case 'interrupt':
+    case 'input':
+      return { kind: 'note', ...plain };
+    default:
+      throw bad(
+        'kind must be run, sleep, wait, call, start, undo, failure, abort, cancelCalls, blocked, interrupt or input',
+      );
   }
-  if (kind !== 'run' && kind !== 'sleep' && kind !== 'wait' && kind !== 'call')
-    throw bad('kind must be "run", "sleep", "wait", "call" or "failure"');
+}
+
+function readCall(sent: Entry, jobs: JsonSource[]): SentEntry {
   const name = nameIn(sent, 'name');
-  if (kind === 'wait') nameIn(sent, 'event');
-  if (kind === 'call') {
-    if (!sent.has('job')) throw bad('job is missing: send the child, as in a submit');
-    jobs.push(sent.source('job')!);
-    const cancellable = readBoolean(sent.get('cancellable') ?? true);
-    if (cancellable === undefined) throw bad('cancellable must be true or false');
-    const stored = JSON.stringify(cancellable ? { kind, name } : { kind, name, cancellable });
-    const idempotencyKey = readName(sent.get('idempotencyKey'));
-    if (sent.has('idempotencyKey') && (idempotencyKey?.length ?? Infinity) > KEY_LENGTH_MAX)
-      throw bad(`idempotencyKey must be a text of 1 to ${KEY_LENGTH_MAX} characters`);
-    const entry = { kind, json: encodeUtf8(stored), delayMs: undefined, idempotencyKey } as const;
-    return cancellable ? entry : { ...entry, isSpared: true };
-  }
-  if (kind !== 'sleep' && !sent.has('delayMs')) return { kind: 'step', json, delayMs: undefined };
-  const delayMs = readNumber(sent.get('delayMs')) ?? Infinity;
-  if (delayMs > DELAY_MS_MAX)
-    throw bad('delayMs must be a number of milliseconds, up to ten years');
+  if (!sent.has('job')) throw bad('job is missing: send the child, as in a submit');
+  jobs.push(sent.source('job')!);
+  const marks = marksOfStep(sent);
+  const input = textIn(sent, 'input', INPUT_LENGTH_MAX);
+  const cancellable = marks.isSpared && false;
+  const stored = JSON.stringify({ kind: 'call', name, cancellable, input, undo: marks.hasUndo });
   return {
-    kind: kind === 'run' ? 'attempt' : 'step',
-    json,
-    delayMs: Math.max(0, Math.ceil(delayMs)),
+    kind: 'call',
+    json: encodeUtf8(stored),
+    delayMs: undefined,
+    idempotencyKey: textIn(sent, 'idempotencyKey', KEY_LENGTH_MAX),
+    hasInput: input !== undefined || undefined,
+    ...marks,
   };
+}
+
+function marksOfStep(sent: Entry): Pick<SentEntry, 'isSpared' | 'hasUndo'> {
+  return {
+    isSpared: !flagIn(sent, 'cancellable', true) || undefined,
+    hasUndo: flagIn(sent, 'undo') || undefined,
+  };
+}
+
+function checkEvents(sent: Entry): void {
+  if (!sent.has('events')) return void nameIn(sent, 'event');
+  if (sent.has('event')) throw bad('event and events exclude each other: omit one');
+  const { eventsPerWait, stepNameBytes } = JOB_LIMITS;
+  const source = sent.source('events')!;
+  const names = isArrayAt(source) ? elementsOf(source, eventsPerWait) : undefined;
+  if (!names?.length || !names.every((it) => isName(readName(scalarOf(it)))))
+    throw bad(`events must have 1 to ${eventsPerWait} strings of 1 to ${stepNameBytes} bytes`);
+}
+
+function delayIn(sent: Entry): number {
+  const delayMs = readNumber(sent.get('delayMs')) ?? Infinity;
+  if (delayMs <= DELAY_MS_MAX) return Math.max(0, Math.ceil(delayMs));
+  throw bad('delayMs must be a number of milliseconds, up to ten years');
+}
+
+function errorIn(sent: Entry): string {
+  const error = sent.has('error') ? SentObject.at(sent.source('error')!, ERROR) : undefined;
+  const [name, code, message, stack] = (['name', 'code', 'message', 'stack'] as const).map((it) => {
+    const value = error?.get(it);
+    return typeof value === 'string' ? value.slice(0, ERROR_LENGTH_MAX) : undefined;
+  });
+  if (name === undefined || message === undefined)
+    throw bad('error must be an object with the strings "name" and "message"');
+  return `${name}${code ? ` [${code}]` : ''}: ${message}${stack ? STACK_MARK + stack : ''}`;
 }
 
 /** Reads an event for job `id`. */
@@ -177,8 +255,26 @@ function listIn(source: JsonSource | undefined, name: string): JsonSource[] {
 
 function nameIn<N extends string>(sent: SentObject<N>, field: N): string {
   const name = readName(sent.get(field));
-  if (name && name.isWellFormed() && utf8Size(name) <= JOB_LIMITS.stepNameBytes) return name;
+  if (isName(name)) return name;
   throw bad(`${field} must be a string of 1 to ${JOB_LIMITS.stepNameBytes} bytes`);
+}
+
+function isName(name: string | undefined): name is string {
+  return (
+    Boolean(name?.isWellFormed()) && name !== '' && utf8Size(name!) <= JOB_LIMITS.stepNameBytes
+  );
+}
+
+function textIn(sent: Entry, field: 'input' | 'idempotencyKey', max: number): string | undefined {
+  const text = readName(sent.get(field));
+  if (!sent.has(field) || (text?.length ?? Infinity) <= max) return text;
+  throw bad(`${field} must be a text of 1 to ${max} characters`);
+}
+
+function flagIn<N extends string>(sent: SentObject<N>, field: N, fallback = false): boolean {
+  const flag = readBoolean(sent.get(field) ?? fallback);
+  if (flag === undefined) throw bad(`${field} must be true or false`);
+  return flag;
 }
 
 function countIn<N extends string>(sent: SentObject<N>, field: N): number | undefined {

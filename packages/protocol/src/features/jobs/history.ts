@@ -3,19 +3,37 @@
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { storedRecord } from '../../records/stored-record.ts';
+import { versionOfCapability } from '../cluster-version/capabilities.ts';
+import { CLUSTER_VERSION_MIN } from '../cluster-version/feature.ts';
 import type { FeatureCommandTraits } from '../feature.ts';
 import { JOB_STATES } from './convention.ts';
 import type { JobHolder } from './convention.ts';
 
+/** The kinds of entries that release 0.7.0 knows. */
+const OLD_KINDS = ['step', 'attempt', 'call', 'failure', 'final'] as const;
+
+type UndoKind = 'start' | 'undo' | 'undoAttempt' | 'abort' | 'cancelCalls' | 'blocked' | 'note';
+
 /** An entry that a worker sends. */
 export interface SentEntry {
-  /** An `attempt` is a `run` that will be repeated. A `final` failure forbids a retry. */
-  readonly kind: 'step' | 'attempt' | 'call' | 'failure' | 'final';
+  /**
+   * An `attempt` is a `run` that will be repeated, and an `undoAttempt` an undo that has failed. A `final` failure
+   * forbids a retry. A `note` is only stored.
+   */
+  readonly kind: (typeof OLD_KINDS)[number] | UndoKind;
   /** A JSON object. It points into its request. That of a `call` has yet to get the id of its child. */
   readonly json: Uint8Array;
   readonly delayMs: number | undefined;
-  /** A `call` whose child outlasts the cancellation of its parent. */
-  readonly isSpared?: true;
+  /** A `start` or a `call` that outlasts the cancellation of its job. */
+  readonly isSpared?: true | undefined;
+  /** A `start` or a `call` whose step has an undo. */
+  readonly hasUndo?: true | undefined;
+  /** A `call` whose worker waits for the end of a child that is cancelled. */
+  readonly hasInput?: true | undefined;
+  /** An `undo` that has not run. */
+  readonly isSkipped?: true | undefined;
+  /** Of an `abort` or a `blocked`, as the error of a job spells it. */
+  readonly error?: string | undefined;
   /** That of a `call`, from which its child gets one. */
   readonly idempotencyKey?: string | undefined;
 }
@@ -68,6 +86,7 @@ export const WRITE_HISTORIES: FeatureCommandTraits<
   priority: 'settle',
   growsDisk: false,
   namedQueues: () => [],
+  clusterVersion: ({ writes }) => Math.max(CLUSTER_VERSION_MIN, ...writes.map(versionOfWrite)),
   payloadBytes: ({ writes }) => writes.reduce((sum, it) => sum + bytesOfWrite(it), 0),
 };
 
@@ -93,6 +112,33 @@ export const SEND_EVENT: FeatureCommandTraits<JobEventCommand, RecordOf<typeof E
   namedQueues: () => [],
   payloadBytes: ({ json }) => json.length,
 };
+
+/** Wakes the blocked jobs of a queue in the background. */
+export interface UnblockJobsCommand {
+  readonly kind: 'unblockJobs';
+  readonly queue: string;
+}
+
+const UNBLOCK_OUTCOME = storedRecord('unblockJobs', { blocked: field.uint });
+
+export const UNBLOCK_JOBS: FeatureCommandTraits<
+  UnblockJobsCommand,
+  RecordOf<typeof UNBLOCK_OUTCOME>
+> = {
+  kind: 'unblockJobs',
+  outcome: UNBLOCK_OUTCOME,
+  priority: 'settle',
+  growsDisk: false,
+  clusterVersion: versionOfCapability('undos'),
+  namedQueues: ({ queue }) => [queue],
+};
+
+/** The lowest cluster version whose leaders act on all entries of a write. */
+export function versionOfWrite(write: Pick<HistoryWrite, 'entries'> | undefined): number {
+  const isNew = (it: SentEntry): boolean =>
+    (it.hasUndo ?? it.hasInput) === true || !OLD_KINDS.some((kind) => kind === it.kind);
+  return write?.entries.some(isNew) ? versionOfCapability('undos') : CLUSTER_VERSION_MIN;
+}
 
 export function bytesOfWrite(write: Pick<HistoryWrite, 'entries'> | undefined): number {
   return write?.entries.reduce((sum, it) => sum + it.json.length, 0) ?? 0;

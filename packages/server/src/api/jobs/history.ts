@@ -2,8 +2,16 @@
 
 import { assert } from '@queen-ts/base';
 import { cutEpochOf, openEntry, readHistories } from '@queen-ts/engine';
-import type { HistoryPage } from '@queen-ts/engine';
-import { BrokerError, ERRORS, parseEvent, parseWrites } from '@queen-ts/protocol';
+import type { HistoryPage, JobView } from '@queen-ts/engine';
+import {
+  BrokerError,
+  CLUSTER_VERSION_MIN,
+  ERRORS,
+  parseEvent,
+  parseWrites,
+  SkippedUndos,
+  versionOfWrite,
+} from '@queen-ts/protocol';
 import type { ErrorCode, HistoryWrite, HistoryWritten, JobsCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import type { Call, Shown } from '../contract/index.ts';
@@ -14,7 +22,7 @@ import { jsonOfParts, partOf } from './render.ts';
 import type { JsonParts } from './render.ts';
 import type { ChangedJob } from './schemas.ts';
 import { parseSubmit } from './submit.ts';
-import { openHolders } from './writes.ts';
+import { openHolders } from './holders.ts';
 
 interface ItemError {
   readonly code: string;
@@ -28,7 +36,14 @@ function itemError(code: string, error: string): ItemError {
   return { code, error, retryable: ERRORS[code as ErrorCode].retryable };
 }
 
-/** Serves `POST /jobs/steps`. The writes without children share a command, and each other has its own. */
+/** The refusal of one command for a full disk or an unfinished upgrade. The other items of its request need neither. */
+function refusalOf(error: unknown): ItemError {
+  if (error instanceof BrokerError && ['storage_full', 'cluster_version'].includes(error.code))
+    return itemError(error.code, error.message);
+  throw error;
+}
+
+/** Serves `POST /jobs/steps`. The writes without children share a command for each cluster version, and each other has its own. */
 export async function writeHistories({
   edge,
   exchange,
@@ -43,10 +58,12 @@ export async function writeHistories({
   );
   const results: (Result | undefined)[] = items.map(() => undefined);
   const shared = new Map<number, HistoryWrite>();
+  const newer = new Map<number, HistoryWrite>();
   const sending = held.flatMap((position, i) => {
     const { write, children } = items[position]!;
     const own = Object.assign(write, holders[i]);
-    if (children === undefined) return shared.set(position, own) && [];
+    if (children === undefined)
+      return (versionOfWrite(own) > CLUSTER_VERSION_MIN ? newer : shared).set(position, own) && [];
     const command = { ...children, calls: own };
     return storeCalls(edge, request, command, position).then((it) => (results[position] = it));
   });
@@ -59,6 +76,9 @@ export async function writeHistories({
     reading,
     ...sending,
     storeWrites(edge, request, shared, results),
+    storeWrites(edge, { ...request, part: 'newer' }, newer, results).catch((error: unknown) => {
+      for (const position of newer.keys()) results[position] = refusalOf(error);
+    }),
   ]);
   const unread = items.flatMap(({ write, children }, position) => {
     const result = results[position];
@@ -118,11 +138,8 @@ async function storeCalls(
 ): Promise<Result> {
   const timeoutMs = edge.config.statementTimeoutMs;
   const options = requestOptions(edge, { ...request, timeoutMs, part: String(position) });
-  const outcome = await edge.encryption.submit(command, options).catch((error: unknown) => {
-    // The other items of the request need no room.
-    if (!(error instanceof BrokerError) || error.code !== 'storage_full') throw error;
-    return { kind: 'refused', code: error.code, message: error.message } as const;
-  });
+  const outcome = await edge.encryption.submit(command, options).catch(refusalOf);
+  if ('retryable' in outcome) return outcome;
   if (outcome.kind === 'refused') return itemError(outcome.code, outcome.message);
   assert(outcome.kind === 'jobs', () => `a call came to ${outcome.kind}`);
   if (outcome.written!.status !== 'behind') edge.counters.pushMessages += command.items.length;
@@ -140,6 +157,24 @@ export async function showHistory({
   const parts = ['{'];
   addPage(parts, edge, page!);
   return jsonOfParts(parts);
+}
+
+/** The names of the steps whose undos a job has skipped. Undefined without any, or if the caller may not read its history. */
+export async function skippedUndosOf(
+  edge: Edge,
+  { job: { id, state }, hasSkippedUndos }: JobView,
+): Promise<string[] | undefined> {
+  if (!hasSkippedUndos) return undefined;
+  const undos = new SkippedUndos();
+  for (let next = 0, length = 1; next < length;) {
+    const wanted = [{ id, from: next }];
+    const [page] = await readState(edge, (view) => readHistories(view, wanted), 'leader');
+    if ('kind' in page!) return undefined;
+    for (const { json } of page!.entries)
+      undos.add(openEntry(id, next++, json, edge.encryption.opener));
+    ({ length } = page!);
+  }
+  return undos.names(!['waiting', 'running', 'completed'].includes(state));
 }
 
 /** Serves `POST /jobs/:id/events`. */

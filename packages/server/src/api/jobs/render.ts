@@ -33,9 +33,14 @@ export function jobJson(
     cancelRequested,
     deadlinePassed,
     compensated,
+    undosOwed,
+    undosSkipped,
     attempts,
     message,
-  }: JobView & { readonly message?: JobMessage | undefined },
+  }: JobView & {
+    readonly message?: JobMessage | undefined;
+    readonly undosSkipped?: readonly string[] | undefined;
+  },
 ): JsonParts {
   const { id, state, queue, partition, key, history } = job;
   const time = (us: number): string | undefined => (us === 0 ? undefined : calendar.formatUs(us));
@@ -55,11 +60,14 @@ export function jobJson(
     finishedAt: job.finishedUs === job.updatedUs ? updatedAt : time(job.finishedUs),
     dueAt: time(job.dueUs),
     deadlineAt: time(job.endByUs),
-    wakeAt: waitingFor === 'step' ? time(history!.wakeMs * 1000) : undefined,
+    wakeAt:
+      waitingFor === 'step' || waitingFor === 'blocked' ? time(history!.wakeMs * 1000) : undefined,
     historyLength: history?.length,
     cancelRequested,
     deadlinePassed,
     compensated,
+    undosOwed,
+    undosSkipped,
     dependsOn,
     waitingFor,
     resultLost,

@@ -17,7 +17,7 @@ import {
 import { readState, submitCommand } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 import { TOKEN_PARAMETER } from '../watch/stream.ts';
-import { sendEvent, showHistory, writeHistories } from './history.ts';
+import { sendEvent, showHistory, skippedUndosOf, writeHistories } from './history.ts';
 import { awaitEnd, JOB_WAIT_MS, requireReadGrant, showResults } from './reads.ts';
 import { endsResponse, jobJson, jobsResponse } from './render.ts';
 import * as schemas from './schemas.ts';
@@ -268,7 +268,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       );
       const { queue: name, partition } = found.message ?? found.job;
       if (payload) requireGrants(edge, [{ kind: 'queue', op: 'read', name, partition }]);
-      return verbatim(jobJson(edge, found));
+      return verbatim(jobJson(edge, { ...found, undosSkipped: await skippedUndosOf(edge, found) }));
     },
   }),
   route({
@@ -325,7 +325,9 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     openTo: 'clients',
     summary: 'Cancels a job, so that it is not delivered any more.',
     query: {
-      force: parameter.flag('Also ends the lease that holds it, so that its partition goes on.'),
+      force: parameter.flag(
+        'Ends it without its code and its undos, and also the lease that holds it.',
+      ),
     },
     responses: {
       200: returns(
@@ -350,13 +352,16 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...WRITE,
     on: 'POST /api/v1/jobs/:jobId/retry',
     id: 'retryJob',
-    summary: 'Runs a failed job again.',
-    query: { dependents: parameter.flag('Also opens the jobs again that have failed with it.') },
+    summary: 'Runs a failed or blocked job again.',
+    query: {
+      dependents: parameter.flag('Also opens the jobs again that have failed with it.'),
+      force: parameter.flag('Lets a blocked job go on without the stored steps that block it.'),
+    },
     responses: {
       200: returns(
         schemas.RetriedJob,
         { retried: true, job: WAITING },
-        '`retried` is false if the job has not failed, has lost its message, has a failed dependency, or an open job has its key.',
+        '`retried` is false if the job is neither failed nor blocked, has lost its message, has a failed dependency, or an open job has its key.',
       ),
     },
     errors: [
@@ -367,6 +372,22 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       'job_not_retryable',
     ],
     handle: retryJob,
+  }),
+  route({
+    ...WRITE,
+    on: 'POST /api/v1/jobs/unblock',
+    id: 'unblockJobs',
+    mountPath: '/api/v1/jobs/:jobId',
+    openTo: 'clients',
+    summary: 'Wakes the blocked jobs of a queue, so that a worker tries them again.',
+    body: takes(schemas.UnblockJobsBody, { one: { queue: 'reports' } }),
+    responses: {
+      200: returns(schemas.UnblockedJobs, { blocked: 2 }, 'They are woken in the background.'),
+    },
+    async handle({ edge, write, body: { queue } }) {
+      const { blocked } = await submitCommand(edge, write, { kind: 'unblockJobs', queue });
+      return { blocked };
+    },
   }),
   route({
     ...WRITE,

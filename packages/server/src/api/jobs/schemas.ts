@@ -107,9 +107,11 @@ export const JobDetail = z
     finishedAt: Microseconds.optional(),
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),
-    waitingFor: z.enum(['delay', 'dependencies', 'step', 'result']).optional(),
+    waitingFor: z.enum(['delay', 'dependencies', 'step', 'blocked', 'result']).optional(),
     deadlineAt: Microseconds.optional().describe('When it is cancelled if it is still open.'),
-    wakeAt: Microseconds.optional().describe('When its wait for a step ends at the latest.'),
+    wakeAt: Microseconds.optional().describe(
+      'When its wait for a step, or its block, ends at the latest.',
+    ),
     historyLength: Count.optional().describe('The number of entries in its history.'),
     cancelRequested: z
       .boolean()
@@ -119,7 +121,16 @@ export const JobDetail = z
     compensated: z
       .boolean()
       .optional()
-      .describe('It has failed with a step and has run later ones, so it cannot be retried.'),
+      .describe('It has failed, and has run undos or later steps, so it cannot be retried.'),
+    undosOwed: Count.optional().describe(
+      'While it is open: the undos that run unless it completes.',
+    ),
+    undosSkipped: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'The steps whose undos a forced retry or end has skipped. Only where a route returns one job.',
+      ),
     leaseExpired: z
       .boolean()
       .optional()
@@ -148,7 +159,7 @@ export const JobDetail = z
     error: z
       .string()
       .optional()
-      .describe('Why its latest attempt failed, or the cause of its end.'),
+      .describe('Why its latest attempt failed or it is blocked, or the cause of its end.'),
     errorStack: z.string().optional(),
     ...jobReport,
     payload: z.unknown().optional().describe('With `payload=true`, while its message is kept.'),
@@ -218,6 +229,12 @@ export const CancelledJob = z.object({ cancelled: z.boolean(), job: JobDetail })
 
 export const RetriedJob = z.object({ retried: z.boolean(), job: JobDetail });
 
+export const UnblockJobsBody = z.object({ queue: z.string().min(1).max(512) });
+
+export const UnblockedJobs = z.object({
+  blocked: Count.describe('How many jobs are blocked now.'),
+});
+
 export const RemovedJobs = z.object({
   removed: Count,
   kept: Count.describe('The records that match, but that a dependent job or a worker still needs.'),
@@ -230,15 +247,43 @@ export const JobResults = z.object({
 
 const StepName = z.string().min(1).max(JOB_LIMITS.stepNameBytes);
 
+const WORKER_KINDS = [
+  'run',
+  'sleep',
+  'wait',
+  'call',
+  'start',
+  'undo',
+  'failure',
+  'abort',
+  'cancelCalls',
+  'blocked',
+  'interrupt',
+  'input',
+] as const;
+
 const entryMembers = {
   name: StepName.optional().describe('Of the step.'),
   event: StepName.optional().describe('The name of an event, or of those that a `wait` takes.'),
+  events: z.array(StepName).optional().describe('Of a `wait`, in place of `event`: 1 to 32 names.'),
+  undo: z.boolean().optional().describe('Of a `start` or a `call`: the step has an undo.'),
+  cancellable: z.boolean().optional(),
+  skipped: z.boolean().optional().describe('Of an `undo`: it has not run.'),
+  input: z.string().optional().describe('Of a `call`: a hash of up to 64 characters.'),
   result: z.unknown().optional(),
   error: z.unknown().optional(),
   durationMs: z.number().optional(),
-  delayMs: z.number().optional().describe('Until a sleep, a wait or a failed attempt ends.'),
-  steps: z.array(z.string()).optional().describe('Of a `failure`: the steps that a retry repeats.'),
-  final: z.boolean().optional().describe('Of a `failure`: it forbids a retry.'),
+  delayMs: z
+    .number()
+    .optional()
+    .describe('Until a sleep, a wait, a failed attempt or a block ends.'),
+  steps: z
+    .array(z.string())
+    .optional()
+    .describe(
+      'Of a `failure`: the steps that a retry repeats. Of a `blocked`: those that a forced one drops.',
+    ),
+  final: z.boolean().optional().describe('Of a `failure` or a `child`: it forbids a retry.'),
 };
 
 export const JobWritesBody = z.object({
@@ -251,7 +296,7 @@ export const JobWritesBody = z.object({
         entries: z
           .array(
             z.looseObject({
-              kind: z.enum(['run', 'sleep', 'wait', 'call', 'failure']),
+              kind: z.enum(WORKER_KINDS),
               ...entryMembers,
               job: JobSubmission.optional().describe('The child of a `call`.'),
               idempotencyKey: z
@@ -272,21 +317,19 @@ export const JobWritesBody = z.object({
 });
 
 export const HistoryEntry = z.looseObject({
-  kind: z.enum([
-    'run',
-    'sleep',
-    'wait',
-    'call',
-    'failure',
-    'event',
-    'child',
-    'timer',
-    'cancel',
-    'retry',
-  ]),
+  kind: z.enum([...WORKER_KINDS, 'event', 'child', 'timer', 'cancel', 'retry']),
   ...entryMembers,
   job: z.string().optional().describe('The id of a child.'),
-  state: State.optional().describe('How a `child` has ended.'),
+  shared: z.boolean().optional().describe('Of a `call`: the job does not own its child.'),
+  state: z
+    .enum([...JOB_STATES, 'detached'])
+    .optional()
+    .describe('How a `child` has ended.'),
+  completed: z
+    .boolean()
+    .optional()
+    .describe('Of a failed `child`: only its result is missing, so its undo is owed.'),
+  force: z.boolean().optional().describe('Of a `retry`.'),
   data: z.unknown().optional().describe('Of an `event`.'),
   code: z.string().optional().describe('Of a `cancel`: `job_cancelled` or `job_deadline`.'),
   at: Microseconds,

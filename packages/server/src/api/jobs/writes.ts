@@ -1,10 +1,7 @@
 // Retries and completes jobs, and takes their progress.
 
-import { parseUuid } from '@queen-ts/base';
 import { readJob } from '@queen-ts/engine';
 import { BrokerError, parseReport, ZERO_ID } from '@queen-ts/protocol';
-import type { JobHolder } from '@queen-ts/protocol';
-import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { verbatim } from '../../http/response/paced-json.ts';
@@ -12,6 +9,8 @@ import type { Rendered } from '../../http/response/paced-json.ts';
 import type { Call, Shown } from '../contract/index.ts';
 import { readState, submitCommand } from '../control.ts';
 import { submitReplay } from '../dead-letters/dead-letters.ts';
+import { skippedUndosOf } from './history.ts';
+import { openHolders } from './holders.ts';
 import { jobJson } from './render.ts';
 import type { ChangedJob, RetriedJob } from './schemas.ts';
 
@@ -20,18 +19,21 @@ export async function retryJob({
   edge,
   exchange,
   params: { jobId: id },
-  query: { dependents },
-}: Call<{ jobId: string }, { dependents: boolean }>): Promise<Shown<typeof RetriedJob>> {
+  query: { dependents, force },
+}: Call<{ jobId: string }, { dependents: boolean; force: boolean }>): Promise<
+  Shown<typeof RetriedJob>
+> {
   const found = await readState(edge, (view) => readJob(view, id), 'leader');
   if (found.compensated)
     throw new BrokerError(
       'job_not_retryable',
-      'the job has run later steps than the one that failed, and they may have undone earlier ones: submit a new job',
+      'the job has run undos, or later steps than the one that failed, which may have undone earlier ones: submit a new job',
     );
   // A repeat under an idempotency key must send the same command, so the job's state does not decide.
+  const command = { kind: 'retryJob', id, dependents, force: force || undefined } as const;
   const { retried } =
-    dependents || found.mayKeepMessage
-      ? await submitCommand(edge, { exchange }, { kind: 'retryJob', id, dependents })
+    dependents || force || found.mayKeepMessage || found.job.history?.books
+      ? await submitCommand(edge, { exchange }, command)
       : await replayJob(edge, exchange, id, found.deadLetter);
   return { retried, job: await currentJob(edge, id) };
 }
@@ -63,7 +65,8 @@ async function replayJob(
 
 /** The job after a change. */
 export async function currentJob(edge: Edge, id: string): Promise<Rendered<never>> {
-  return verbatim(jobJson(edge, await readState(edge, (view) => readJob(view, id), 'leader')));
+  const found = await readState(edge, (view) => readJob(view, id), 'leader');
+  return verbatim(jobJson(edge, { ...found, undosSkipped: await skippedUndosOf(edge, found) }));
 }
 
 /** Stores the progress of a job, or completes it. */
@@ -75,27 +78,9 @@ export async function report(
   if (action === 'progress' && holder === undefined)
     throw new BrokerError('bad_body', 'send the "leaseId" or "receipt" of the job\'s message');
   const rest = {
-    ...(holder !== undefined && (await openHolder(edge, holder))),
+    ...(holder !== undefined && (await openHolders(edge, [holder]))[0]),
     ...(action === 'complete' && { result }),
   };
   const command = { kind: 'changeJob', id: params.jobId, action, progress, ...rest } as const;
   return { state: (await submitCommand(edge, write, command)).state };
-}
-
-async function openHolder(edge: Edge, text: string): Promise<JobHolder> {
-  return (await openHolders(edge, [text]))[0]!;
-}
-
-/** A text that is neither a lease id nor a genuine receipt holds nothing. */
-export async function openHolders(edge: Edge, texts: readonly string[]): Promise<JobHolder[]> {
-  const leaseIds = texts.map((it) => parseUuid(it));
-  const receipts = texts.filter((_, i) => leaseIds[i] === undefined);
-  const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
-  const opened = receipts.length === 0 ? [] : await edge.receipts.open(receipts, deadlineUs);
-  let next = 0;
-  return leaseIds.map((leaseId) => {
-    if (leaseId !== undefined) return { leaseId };
-    const receipt = opened[next++]!;
-    return 'fields' in receipt ? { receipt: Float64Array.from(receipt.fields) } : {};
-  });
 }

@@ -47,6 +47,7 @@ const CONSUMING = [
   'setMode.tasks',
   'jobHistories',
   'jobEvent',
+  'unblockJobs',
   'kv',
   'kvRead',
   'locks',

@@ -10,8 +10,7 @@ import { groupsAt } from '../places.ts';
 import { withEntry } from '../history/append.ts';
 import { isCancelling, isDurable } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { descendantsCancellation, emitSide } from '../records/side-rows.ts';
-import { Jobs } from '../records/state.ts';
+import { cancelChildren } from '../records/side-rows.ts';
 import type { CancelCause } from '../records/phase.ts';
 import { isInLease } from '../sweep.ts';
 import { unblockGroup, withholdJob } from './unblock.ts';
@@ -38,9 +37,7 @@ export function requestCancellation(
   if (isCancelling(job)) return job;
   const code = cause === 'deadline' ? 'job_deadline' : 'job_cancelled';
   const history = withEntry(context, job, { kind: 'cancel', code });
-  // The children that it calls from now on compensate.
-  if (history.openChildren > 0)
-    emitSide(context, descendantsCancellation(state, job, state.feature(Jobs).lastSerial));
+  if (history.openChildren > 0) cancelChildren(context, job);
   return raise(context, job, {
     kind: 'cancelRequested',
     cause,

@@ -1,5 +1,6 @@
 // Cancels the descendants of a parent that has ended or was given up, except those that someone else still needs.
 
+import { hasBooks } from '../../../migrations/job-books/index.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
@@ -8,7 +9,8 @@ import { requestCancellation } from '../cancellation/cancel.ts';
 import { CatchUp } from '../catch-up.ts';
 import { mayGoOn } from '../dependencies/kept-children.ts';
 import { LINK_KINDS } from '../dependencies/links.ts';
-import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { detachChild } from '../history/child-ends.ts';
+import { CALL, SIDE, isCallWith, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
@@ -31,18 +33,20 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   if (serial === undefined) return setSide(context, key);
   setSide(context, key, numbersKey(serial - 1), deadlineUs);
   const child = new CatchUp(context).of(jobs.get(serial)!);
-  if (isNeeded(state, child) || isSpared(jobs, child)) return;
   const parent = jobs.get(child.parent);
+  const link = isOpenState(parent?.state)
+    ? jobs.side.get(sideKey(child.tenant, SIDE.WAITER, serial, child.parent))
+    : undefined;
+  // It compensates.
+  if (isCallWith(link, CALL.SPARED)) return;
+  const isAwaited = link !== undefined && isOpenState(child.state);
+  // A call with an undo must learn whether its child completes.
+  const mayDetach = isAwaited && !isCallWith(link, CALL.UNDO) && hasBooks(state);
+  if (isNeeded(state, child)) return mayDetach ? detachChild(context, parent!, child) : undefined;
   const cause = parent && hasFlag(parent, JOB_FLAG.FORCED) ? 'force' : 'request';
   if (isOpenState(child.state))
     requestCancellation(context, child, cause, plainError('its parent has ended'));
   else giveUp(context, child);
-}
-
-/** Whether a child compensates for a parent that is still open. */
-function isSpared(jobs: Jobs, { tenant, serial, parent }: Job): boolean {
-  const link = jobs.side.get(sideKey(tenant, SIDE.WAITER, serial, parent));
-  return link !== undefined && link.value.length > 0 && isOpenState(jobs.stateOf(parent));
 }
 
 /** Whether a child is needed by a submit that has found it, by another parent, or by a sibling that goes on. */

@@ -16,13 +16,14 @@ import { jobToChange } from '../change.ts';
 import { reopening } from '../history/append.ts';
 import { raise } from '../lifecycle/raise.ts';
 import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, keepsMessage } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isBlocked, keepsMessage } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { setSide } from '../records/side-rows.ts';
 import { indexBytes } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
+import { retryBlocked } from '../suspension/blocked.ts';
 import { LINK_KINDS, awaitedBy, hasFailed, lastFailed, link, unlink } from './links.ts';
 
 /** How long a replay waits that a quota, maintenance or a missing key has refused. */
@@ -31,7 +32,7 @@ const REFUSED_WAIT_US = 5_000_000;
 /** Plans one step of `POST /jobs/:id/retry`. If the request ends early, background work opens the other dependents. */
 export function planRetryJob(
   context: PlanContext,
-  { id, dependents, previous }: CommandOf<'retryJob'>,
+  { id, dependents, force, previous }: CommandOf<'retryJob'>,
 ): OutcomeFor<'retryJob'> | Refused {
   const { state, scope } = context;
   const jobs = state.feature(Jobs);
@@ -39,7 +40,7 @@ export function planRetryJob(
   if (previous === undefined) {
     const job = jobToChange(context, id, 'produce');
     if ('kind' in job) return job;
-    const result = reopen(context, job);
+    const result = isBlocked(job) ? retryBlocked(context, job, force) : reopen(context, job);
     if (typeof result === 'object') return result;
     [retried, next] = [result, job.serial];
     if (dependents && !hasFailed(jobs, job.serial)) repairLater(context, job.serial, job);

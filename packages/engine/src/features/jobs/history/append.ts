@@ -1,17 +1,13 @@
 // Appends entries to the history of a job (ADR 0113). The caller must store the returned history at once.
 
 import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
-import { JOB_LIMITS } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { LEADER_LACKS_KEY } from '../../../state/sealed-text.ts';
 import type { State } from '../../../state/state.ts';
 import type { Reopening } from '../lifecycle/events.ts';
 import { amend, raise } from '../lifecycle/raise.ts';
 import { isDurable, isSuspended } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { refuseMore } from '../records/room.ts';
-import { lacksKeyFor, sealEntry } from '../records/secrets.ts';
+import { sealEntry } from '../records/secrets.ts';
 import { endByUsOf } from '../submit/deadline.ts';
 import { withoutTail } from './chunks.ts';
 import { NO_HISTORY, copyOf, writeEntry } from './history.ts';
@@ -33,7 +29,7 @@ export interface NewEntry {
 }
 
 interface Appending {
-  /** How many of the entries are steps or events. */
+  /** How many of the entries count as steps. */
   readonly steps?: number;
   /** Whether more entries will soon follow. */
   readonly isRunning?: boolean;
@@ -76,6 +72,7 @@ export function appended(
     bytes: old.bytes + out.length - old.tail.length,
     chunks: old.chunks,
     tail: isKept ? copyOf(out.written()) : out.written(),
+    books: old.books,
   };
   return isKept ? history : withoutTail(context, history, job.serial, context.roomBytes - bytes);
 }
@@ -105,43 +102,4 @@ export function reopening(context: PlanContext, job: Job): Reopening {
   const queue = state.tenants.queuesOf(job.tenant).get(job.queue);
   const history = isDurable(job) ? withEntry(context, job, { kind: 'retry' }) : job.history;
   return { endByUs: endByUsOf(queue, Math.max(state.nowUs, job.dueUs)), history };
-}
-
-/** Refuses entries of a caller that a history has no room for. A full memory budget refuses none: their work is done. */
-export function refuseEntries(
-  context: PlanContext,
-  job: Job,
-  entries: readonly NewEntry[],
-  /** `spare` lets them pass the limits of a history by that share. */
-  { steps, spare = 0 }: { readonly steps: number; readonly spare?: number },
-): Refused | undefined {
-  const { entryBytesMax } = context.limits;
-  const history = job.history ?? NO_HISTORY;
-  let [bytes, largest] = [0, 0];
-  for (const { json } of entries)
-    [bytes, largest] = [bytes + json.length, Math.max(largest, json.length)];
-  if (lacksKeyFor(context.state, job)) return LEADER_LACKS_KEY;
-  if (largest > entryBytesMax)
-    return refused(
-      'payload_too_large',
-      `a step or an event may have at most ${entryBytesMax} bytes as JSON, as a message may: send a reference to the data`,
-    );
-  const { historySteps, historyEntries, historyBytes } = JOB_LIMITS;
-  const limit =
-    (history.steps + steps > historySteps && steps > 0 && `${historySteps} steps and events`) ||
-    (history.length + entries.length > historyEntries * (1 + spare) &&
-      `${historyEntries} entries, with failed attempts and wake-ups`) ||
-    (history.bytes + bytes > historyBytes * (1 + spare) && `${historyBytes} bytes`);
-  if (limit)
-    return refused(
-      'history_full',
-      `the history of a job may have at most ${limit}: move a part of the work to child jobs`,
-    );
-  if (context.isDiskFull && largest > JOB_LIMITS.resultBytes)
-    return refused('storage_full', 'a disk is full, so only short steps and events are stored');
-  return refuseMore(context, job, bytes);
-}
-
-function refused(code: Refused['code'], message: string): Refused {
-  return { kind: 'refused', code, message };
 }

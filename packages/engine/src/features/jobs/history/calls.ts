@@ -2,23 +2,31 @@
 
 import { concatBytes, encodeUtf8 } from '@queen-ts/base';
 import { SEALING, jobTransactionId, mintedJobId } from '@queen-ts/protocol';
-import type { HistoryWrite, JobItem, JobsCommand, JobsOutcome, Refused } from '@queen-ts/protocol';
+import type {
+  HistoryWrite,
+  JobItem,
+  JobsCommand,
+  JobsOutcome,
+  Refused,
+  SentEntry,
+} from '@queen-ts/protocol';
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { leavePlaces } from '../cancellation/tombstones.ts';
 import { NEVER_FITS } from '../children/stalls.ts';
 import { prepareChildren } from '../children/prepare.ts';
 import { nameJob, raise } from '../lifecycle/raise.ts';
-import { SIDE, numbersKey, sideKey } from '../records/keys.ts';
+import { CALL, SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, hasMessageRow } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { sealAgain } from '../records/secrets.ts';
 import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
 import { envelopeOfJob, holdMessage, recalledTransactionId } from '../submit/message.ts';
+import { jobOfAlias } from '../submit/names.ts';
 import { withStableKey } from '../submit/stable-key.ts';
 import { reopening } from './append.ts';
-import { failure } from './child-ends.ts';
+import { failure, isOwnChild } from './child-ends.ts';
 import { admitWrite, storeWrite } from './write.ts';
 import type { Admitted } from './write.ts';
 
@@ -36,8 +44,10 @@ export function planCalls(
   if ('status' in admitted)
     return { kind: 'jobs', idBase: command.idBase, found: [], refused: [], written: admitted };
   const { job, group } = admitted;
-  const refusal = refuseCost(context, { bytes: reopeningBytes(jobs, job, command), work: 0 });
   const calls = write.entries.filter(({ kind }) => kind === 'call');
+  const refusal =
+    refuseSharedUndo(context, job, command.items, calls) ??
+    refuseCost(context, { bytes: reopeningBytes(jobs, job, command), work: 0 });
   const items = command.items.map((item, i) => {
     const key = calls[i]!.idempotencyKey;
     return key ? { ...item, headers: withStableKey(context, item.headers, `call ${key}`) } : item;
@@ -46,15 +56,46 @@ export function planCalls(
   if (children === NEVER_FITS) return failCalls(context, command, write, admitted);
   if (children.kind === 'refused') return children;
   const { outcome, ids } = children.commit();
-  let linked = 0;
+  const called = { openChildren: 0, undoCalls: 0 };
+  const shared = new Set<string>();
   ids.forEach((id, i) => {
     const child = jobs.get(nameJob(context, job.tenant, id))!;
     if (mayReopen(job, child, children.items[i]!)) reopen(context, child, children.items[i]!);
-    linked += Number(link(context, job, child, calls[i]!.isSpared));
+    if (!isOwnChild(job, child)) shared.add(id);
+    if (!link(context, job, child, calls[i]!)) return;
+    called.openChildren += 1;
+    called.undoCalls += Number(calls[i]!.hasUndo === true);
   });
   const current = { ...admitted, job: jobs.inMemory(job.serial)! };
-  const written = storeWrite(context, withIds(write, ids), current, { openChildren: linked });
+  const written = storeWrite(context, withIds(write, ids, shared), current, called);
   return { ...outcome, written };
+}
+
+/** An undo would take the effect of a child from its other callers. */
+function refuseSharedUndo(
+  { state, scope }: PlanContext,
+  job: Job,
+  items: readonly JobItem[],
+  calls: readonly SentEntry[],
+): Refused | undefined {
+  if (!calls.some(({ hasUndo }) => hasUndo)) return undefined;
+  const jobs = state.feature(Jobs);
+  const named = new Set<string | undefined>();
+  const position = items.findIndex((item, i) => {
+    const { id, transactionId, queue } = item;
+    const known =
+      (id === undefined ? undefined : jobs.find(job.tenant, id)) ?? jobOfAlias(scope, item);
+    const names = [id, known?.id, transactionId && `${queue} ${transactionId}`];
+    const isRepeat = names.some((it) => it !== undefined && named.has(it));
+    for (const it of names) named.add(it);
+    if (!calls[i]!.hasUndo) return false;
+    if (isRepeat || item.key !== undefined || item.followUp) return true;
+    if (known === undefined) return false;
+    const isAwaited = jobs.side.get(sideKey(job.tenant, SIDE.WAITER, known.serial, job.serial));
+    return isAwaited !== undefined || !isOwnChild(job, known);
+  });
+  const message = `children[${position}]: a call with an undo needs a child of its own: give it no key, and no id or transactionId that another call or submit uses`;
+  return position < 0 ? undefined : { kind: 'refused', code: 'bad_request', message };
 }
 
 /** Stores the calls together with the failure of their children, so the code gets the error, and a retry calls again. */
@@ -76,12 +117,17 @@ function failCalls(
   return { kind: 'jobs', idBase, found: [], refused: [], written };
 }
 
-/** A call is stored with the id of its child. */
-function withIds(write: HistoryWrite, ids: readonly string[]): HistoryWrite {
+/** A call is stored with the id of its child, and says if the caller does not own that. */
+function withIds(
+  write: HistoryWrite,
+  ids: readonly string[],
+  shared?: ReadonlySet<string>,
+): HistoryWrite {
   let next = 0;
   const entries = write.entries.map((it) => {
     if (it.kind !== 'call') return it;
-    const rest = encodeUtf8(`,"job":"${ids[next++]}"}`);
+    const id = ids[next++]!;
+    const rest = encodeUtf8(`,"job":"${id}"${shared?.has(id) ? ',"shared":true' : ''}}`);
     return { ...it, json: concatBytes([it.json.subarray(0, -1), rest]) };
   });
   return { ...write, entries };
@@ -92,13 +138,14 @@ function link(
   context: PlanContext,
   { tenant, serial }: Job,
   child: Job,
-  isSpared = false,
+  { isSpared, hasUndo }: SentEntry,
 ): boolean {
   const { state } = context;
   const jobs = state.feature(Jobs);
   const key = sideKey(tenant, SIDE.WAITER, child.serial, serial);
   if (jobs.side.get(key) !== undefined) return false;
-  setSide(context, key, isSpared ? numbersKey(1) : numbersKey());
+  const bits = (isSpared ? CALL.SPARED : 0) | (hasUndo ? CALL.UNDO : 0);
+  setSide(context, key, bits === 0 ? numbersKey() : numbersKey(bits));
   if (!jobs.isPending(child.serial))
     setSide(context, sideKey(tenant, SIDE.ENDED, child.serial), encodeUtf8(child.id), state.nowUs);
   return true;

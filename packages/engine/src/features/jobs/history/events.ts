@@ -2,6 +2,7 @@
 
 import { shown } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { hasBooks } from '../../../migrations/job-books/index.ts';
 import { PIPELINE_REFUSAL } from '../../../migrations/pipelines/index.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GrowthPart } from '../../../state/state-budget.ts';
@@ -14,7 +15,10 @@ import { isOpenState, isPipeline, mayRunAgain } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { refuseEntries, withEntry } from './append.ts';
+import { withEntry } from './append.ts';
+import { NO_BOOKS, withBooks } from './history.ts';
+import type { History } from './history.ts';
+import { refuseEvent } from './limits.ts';
 
 /** What the row of an id takes beside its tenant. */
 const ID_BYTES = 48;
@@ -40,7 +44,7 @@ export function planEvent(
   const refusal =
     refuseEnded(found) ??
     (isPipeline(found) ? PIPELINE_REFUSAL : undefined) ??
-    refuseEntries(context, found, [{ json }], { steps: 1 }) ??
+    refuseEvent(context, found, { json }) ??
     (key
       ? context.quotas.refuseStateGrowth(context, { bytes, isFinishing: true, parts })
       : undefined);
@@ -48,8 +52,16 @@ export function planEvent(
   if (key)
     setSide(context, key, numbersKey(nameJob(context, tenant, id)), recheckUs(context, found));
   const job = jobs.inMemory(serial)!;
-  raise(context, job, { kind: 'notified', history: withEntry(context, job, json, { steps: 1 }) });
+  raise(context, job, { kind: 'notified', history: withEvent(context, job, json) });
   return { kind: 'jobEvent', state: job.state };
+}
+
+function withEvent(context: PlanContext, job: Job, json: Uint8Array): History {
+  if (!hasBooks(context.state)) return withEntry(context, job, json, { steps: 1 });
+  const history = withEntry(context, job, json);
+  const { events, eventBytes } = history.books ?? NO_BOOKS;
+  const bytes = history.bytes - (job.history?.bytes ?? 0);
+  return withBooks(history, { events: events + 1, eventBytes: eventBytes + bytes });
 }
 
 function refuseEnded({ id, state }: Job): Refused | undefined {

@@ -23,10 +23,14 @@ import type { Delivery } from '../suspension/delivery.ts';
 import { retainedRow } from '../places.ts';
 import { isDurable } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
+import { fitError } from '../records/room.ts';
+import { cancelChildren } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
-import { ENTRY_BYTES, appended, clockMsOf, refuseEntries } from './append.ts';
+import { ENTRY_BYTES, appended, clockMsOf } from './append.ts';
 import type { NewEntry } from './append.ts';
-import { NO_HISTORY } from './history.ts';
+import { MARK, NO_BOOKS, NO_HISTORY, hasMark, withBooks } from './history.ts';
+import type { History } from './history.ts';
+import { refuseSent, stepsIn } from './limits.ts';
 
 const TIMER = { json: encodeUtf8('{"kind":"timer"}') };
 
@@ -34,8 +38,11 @@ const TIMER = { json: encodeUtf8('{"kind":"timer"}') };
 const WRITE_BYTES = 1024;
 const RECORD_COPIES = 4;
 
-/** A job can still say why it fails when its history is full. */
-const FAILURE_SPARE = 1 / 8;
+const ABORTED: Refused = {
+  kind: 'refused',
+  code: 'bad_request',
+  message: 'the history of this job has an "abort", so it takes no further step: run its undos',
+};
 
 const SEND_AGAIN: Refused = {
   kind: 'refused',
@@ -99,23 +106,39 @@ export function admitWrite(
   const bytes = bytesOfWrite(write) + entries.length * ENTRY_BYTES + recordBytes + WRITE_BYTES;
   const cost = (total: number): Refused | undefined =>
     refuseCost(context, { bytes: total, work: entries.length * WORK.MESSAGE });
-  const isFailure = entries.length > 0 && entries.every(({ kind }) => isFailureKind(kind));
   return (
-    refuseEntries(context, job, entries, {
-      steps: stepsIn(entries),
-      spare: isFailure ? FAILURE_SPARE : 0,
-    }) ??
+    refuseAborted(job, entries) ??
+    refuseSent(context, job, entries) ??
     cost(bytes) ??
     (cost(usedBytes + bytes) && SEND_AGAIN) ?? { job, ...delivery }
   );
 }
 
-/** `openChildren` is how many children its entries have linked, and `ends` has the entries of those that were refused. */
+function refuseAborted(job: Job, entries: readonly SentEntry[]): Refused | undefined {
+  let isAborted = hasMark(job.history, MARK.ABORTED);
+  for (const { kind, hasUndo } of entries) {
+    const goesForward =
+      kind === 'start' ? !hasUndo : kind === 'step' || kind === 'attempt' || kind === 'call';
+    if (isAborted && goesForward) return ABORTED;
+    isAborted ||= kind === 'abort';
+  }
+  return undefined;
+}
+
+/** What the calls of a write have come to. */
+interface Called {
+  /** How many children they have linked, and how many of those with an undo. */
+  readonly openChildren?: number;
+  readonly undoCalls?: number;
+  /** The entries of the children that were refused. */
+  readonly ends?: readonly NewEntry[];
+}
+
 export function storeWrite(
   context: PlanContext,
   write: HistoryWrite,
   admitted: Admitted,
-  { openChildren = 0, ends = [] }: { openChildren?: number; ends?: readonly NewEntry[] } = {},
+  { openChildren = 0, undoCalls = 0, ends = [] }: Called = {},
 ): HistoryWritten {
   const { from, entries } = write;
   const { job, group, place } = admitted;
@@ -133,10 +156,12 @@ export function storeWrite(
     (entries.length === 0 && !hasNews && wakeMs <= clockMs);
   const added = isTimerDue ? [...entries, ...ends, TIMER] : [...entries, ...ends];
   if (added.length === 0 && !suspends) return { status: 'stored', length: old.length, clockMs };
-  const history = appended(context, job, added, { steps: stepsIn(entries), isRunning: !suspends });
+  const longer = appended(context, job, added, { steps: stepsIn(entries), isRunning: !suspends });
+  const history = booked(longer, entries, undoCalls);
+  const last = entries.at(-1);
   const written = {
     group: group.name,
-    isCompensated: entries.at(-1)?.kind === 'final',
+    isCompensated: last?.kind === 'final' || hasMark(history, MARK.ABORTED),
     history: {
       ...history,
       written: entries.length > 0 ? old.length + entries.length : old.written,
@@ -144,8 +169,11 @@ export function storeWrite(
       wakeMs: suspends ? (wakeMs < Infinity ? wakeMs : 0) : old.wakeMs,
     },
   };
-  if (suspends) raise(context, job, { kind: 'suspended', ...written, acker: markOf(write) });
-  else if (!appendSteps(context, job, written))
+  if (written.history.openChildren > 0 && entries.some(cancelsCalls)) cancelChildren(context, job);
+  if (suspends) {
+    const error = last?.kind === 'blocked' ? fitError(context, job, last.error!) : undefined;
+    raise(context, job, { kind: 'suspended', ...written, acker: markOf(write), error });
+  } else if (!appendSteps(context, job, written))
     raise(context, job, { kind: 'stepped', ...written });
   if (suspends) giveBack(context, admitted);
   else if (job.attempts > 1 && stepsIn(entries) > 0)
@@ -153,10 +181,23 @@ export function storeWrite(
   return { status: suspends ? 'suspended' : 'stored', length: history.length, clockMs };
 }
 
-function isFailureKind(kind: SentEntry['kind']): boolean {
-  return kind === 'failure' || kind === 'final';
+function cancelsCalls({ kind }: SentEntry): boolean {
+  return kind === 'abort' || kind === 'cancelCalls';
 }
 
-function stepsIn(entries: readonly SentEntry[]): number {
-  return entries.reduce((sum, { kind }) => sum + Number(kind === 'step' || kind === 'call'), 0);
+/** The history with the books that follow from a write. */
+function booked(history: History, entries: readonly SentEntry[], newUndoCalls: number): History {
+  let { owed, undoCalls, marks } = history.books ?? NO_BOOKS;
+  undoCalls += newUndoCalls;
+  marks &= ~(MARK.BLOCKED | MARK.UNSEEN);
+  for (const { kind, hasUndo, isSkipped, error } of entries) {
+    if (kind === 'start' && hasUndo) owed += 1;
+    if (kind === 'undo') owed = Math.max(0, owed - 1);
+    if (isSkipped) marks |= MARK.SKIPPED;
+    if (kind === 'blocked') marks |= MARK.BLOCKED;
+    if (kind === 'abort' && !(marks & MARK.ABORTED))
+      marks |= MARK.ABORTED | (error === undefined ? 0 : MARK.FAILING);
+  }
+  const isUnused = history.books === undefined && owed + undoCalls + marks === 0;
+  return isUnused ? history : withBooks(history, { owed, undoCalls, marks });
 }

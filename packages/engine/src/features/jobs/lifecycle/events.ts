@@ -14,7 +14,7 @@ export type Reopening = Pick<Job, 'endByUs' | 'history'>;
 export interface Written {
   readonly history: History;
   readonly group: string;
-  /** Whether the job has run steps after the one that it fails with. */
+  /** Whether the job is aborted, or has run steps after the one that it fails with. */
   readonly isCompensated: boolean;
 }
 
@@ -35,7 +35,8 @@ export type JobEvent = Events<{
   reported: { error: Data; progress: Data };
   attemptFailed: { error: Data; progress: Data };
   stepped: Written;
-  suspended: Written & { acker: number | undefined };
+  /** The `error` says why it is blocked. */
+  suspended: Written & { acker: number | undefined; error?: Data };
   /** The history has a new entry of the broker: an event, a timer, or the end of a child. */
   notified: { history: History };
   /** The history has a cancellation, so the job's next completion cancels it. */

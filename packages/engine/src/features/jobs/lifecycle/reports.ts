@@ -2,6 +2,7 @@
 
 import type { JobReport } from '@queen-ts/protocol';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { MARK, hasMark } from '../history/history.ts';
 import { isCancelling } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { fitProgress, fitResult } from '../records/room.ts';
@@ -37,7 +38,8 @@ export function eventOfSuccess(
   acked?: Acked,
 ): JobEvent {
   // A result says that the code has outrun the job's cancellation, and has undone nothing.
-  if (isCancelling(job) && report?.result === undefined) return { kind: 'cancelled' };
+  const isGivenUp = isCancelling(job) || hasMark(job.history, MARK.ABORTED);
+  if (isGivenUp && report?.result === undefined) return { kind: 'cancelled' };
   const { result, error } = fitResult(context, job, report?.result);
   const progress = fitProgress(context, job, report?.progress);
   const acker = (result === undefined ? acked?.acker : undefined) ?? job.acker;

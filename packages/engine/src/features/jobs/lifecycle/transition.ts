@@ -168,7 +168,7 @@ function append(
   if (event.kind === 'suspended') {
     job.step += 1;
     job.acker = event.acker;
-    job.error = undefined;
+    job.error = event.error;
     enter(job, 'suspended');
   } else if (job.phase === 'suspended') enter(job, 'queued');
 }

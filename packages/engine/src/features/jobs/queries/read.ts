@@ -14,6 +14,7 @@ import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
 import { dependenciesOf, hasFailedDependents } from '../dependencies/links.ts';
+import { MARK, hasMark } from '../history/history.ts';
 import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
 import { cancelCauseOf } from '../records/phase.ts';
 import { heldMessage, transactionIdOf } from '../submit/message.ts';
@@ -23,7 +24,9 @@ import {
   awaitsResult,
   hasFlag,
   hasMessageRow,
+  isBlocked,
   isHeldJob,
+  isOpenState,
   isCancelling,
   isDurable,
   isPending,
@@ -50,7 +53,7 @@ export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
 export interface JobView {
   readonly job: Job;
   readonly dependsOn: readonly string[] | undefined;
-  readonly waitingFor: 'delay' | 'dependencies' | 'step' | 'result' | undefined;
+  readonly waitingFor: 'delay' | 'dependencies' | 'step' | 'blocked' | 'result' | undefined;
   readonly resultLost: true | undefined;
   /** Whether it is `running`, and no worker holds it any more. */
   readonly leaseExpired: true | undefined;
@@ -62,8 +65,11 @@ export interface JobView {
   /** Whether it is open and its code has been told of a cancellation, and whether its deadline has cancelled it. */
   readonly cancelRequested: true | undefined;
   readonly deadlinePassed: true | undefined;
-  /** Whether it has failed, and has run later steps than the one that it has failed with. */
+  /** Whether it has failed after an abort, or has run later steps than the one that it has failed with. */
   readonly compensated: true | undefined;
+  readonly undosOwed: number | undefined;
+  /** Whether its history names an undo that has not run, and never will. */
+  readonly hasSkippedUndos: boolean;
   /** A delivery that was suspended belongs to the same attempt as the next one. */
   readonly attempts: number;
   readonly sizeBytes: number;
@@ -90,6 +96,8 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
   if (loggedBytes(job) > 0) view.charge(BLOCK_READ_UNITS);
   const hasDependents =
     job.state === 'failed' && withPageReads(view, () => hasFailedDependents(jobs, job));
+  const owed = job.history?.books?.owed ?? 0;
+  const isOpen = isOpenState(job.state);
   return {
     job: withLoadedData(view.state, job),
     dependsOn,
@@ -102,6 +110,9 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     cancelRequested: isCancelling(job) || undefined,
     deadlinePassed: cancelCauseOf(job) === 'deadline' || undefined,
     compensated: (job.state === 'failed' && hasFlag(job, JOB_FLAG.COMPENSATED)) || undefined,
+    undosOwed: (isOpen && owed) || undefined,
+    hasSkippedUndos:
+      hasMark(job.history, MARK.SKIPPED) || (owed > 0 && !isOpen && job.state !== 'completed'),
     attempts: Math.max(job.attempts - job.step + Number(isDurable(job)), Math.min(job.step, 1)),
     sizeBytes,
   };
@@ -109,7 +120,7 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
 
 function waitOf(job: Job): JobView['waitingFor'] {
   if (isHeldJob(job)) return job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
-  if (isSuspended(job) && isDurable(job)) return 'step';
+  if (isSuspended(job) && isDurable(job)) return isBlocked(job) ? 'blocked' : 'step';
   return awaitsResult(job) ? 'result' : undefined;
 }
 

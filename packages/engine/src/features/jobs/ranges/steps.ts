@@ -25,6 +25,7 @@ export function appendSteps(
     // Members compare the sizes of the records that have a version.
     job.version === 0 &&
     history.chunks === old?.chunks &&
+    history.books === old.books &&
     history.openChildren === old.openChildren &&
     isCompensated === hasFlag(job, JOB_FLAG.COMPENSATED);
   if (!isSimple || !hasJobRanges(context.state)) return false;

@@ -65,7 +65,16 @@ export const SIDE = {
   REPAIR: 'z',
   /** The hash of a job's serial and of the id of an event that it has got. */
   EVENT: 'v',
+  /** The hash of a queue's name, whose blocked jobs are yet to be woken. */
+  WAKE: 'l',
 } as const;
+
+/** The bits of the number in the `WAITER` row of a call. Without any, the row is empty. */
+export const CALL = { SPARED: 1, UNDO: 2 } as const;
+
+export function isCallWith(link: Pick<Row, 'value'> | undefined, bit: number): boolean {
+  return Boolean(link?.value.length) && (lastNumber(link!.value) & bit) !== 0;
+}
 
 /** The side rows whose value may be an address in the log. */
 export const DATA_SIDES = [SIDE.MESSAGE, SIDE.DEPENDENCIES, SIDE.CHILDREN] as const;

@@ -10,7 +10,7 @@ import type { State } from '../../../state/state.ts';
 import { SortedRows } from '../../../tables/sorted-rows.ts';
 import { addTo } from '../../../tables/sums.ts';
 import { hashOfNames } from './keys.ts';
-import { JOB_FLAG, hasFlag, isBrief, isFinished, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, isBlocked, isBrief, isFinished, isOpenState } from './record.ts';
 import type { Job } from './record.ts';
 
 /** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
@@ -28,6 +28,7 @@ export interface JobTally {
   /** By position in `JOB_STATES`, archived ones included. */
   readonly counts: number[];
   total: number;
+  blockedCount: number;
 }
 
 /** The jobs of a queue's name. */
@@ -70,6 +71,8 @@ export class JobLists {
   readonly byKey: SortedRows;
   /** (serial of the parent, serial). */
   readonly byParent: SortedRows;
+  /** (list of the queue, serial). */
+  readonly blocked: SortedRows;
   readonly tenants = new Map<string, TenantJobs>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
   readonly counts = JOB_STATES.map(() => 0);
@@ -87,6 +90,7 @@ export class JobLists {
     this.byEntity = new SortedRows(3, budget);
     this.byKey = new SortedRows(4, budget);
     this.byParent = new SortedRows(2, budget);
+    this.blocked = new SortedRows(2, budget);
   }
 
   tallyOf({ tenant, queue }: Pick<Job, 'tenant' | 'queue'>): QueueJobs | undefined {
@@ -176,6 +180,12 @@ export class JobLists {
       countBrief(own, old, -1);
       countBrief(own, job, 1);
     }
+    const blocked = Number(isBlocked(job)) - Number(isBlocked(old));
+    if (blocked !== 0) {
+      this.blocked.toggle([own.list, serial], blocked);
+      own.blockedCount += blocked;
+      own.all.blockedCount += blocked;
+    }
     const from = old?.state;
     const to = job?.state;
     if (from === to) return;
@@ -245,7 +255,7 @@ export class JobLists {
 
   #newTally(): JobTally {
     this.#nextList += 1;
-    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
+    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0, blockedCount: 0 };
   }
 }
 

@@ -3,7 +3,7 @@
 import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { DEFAULT_TENANT, JOB_STATES } from '@queen-ts/protocol';
 import type { Id128, CommandOf, JobState } from '@queen-ts/protocol';
-import { readHistory, writeHistory } from '../history/history.ts';
+import { MARK, hasMark, readHistory, writeHistory } from '../history/history.ts';
 import type { History } from '../history/history.ts';
 import { cancelCauseOf, readPhase } from './phase.ts';
 import type { Phase } from './phase.ts';
@@ -44,7 +44,7 @@ export const JOB_FLAG = {
   DURABLE: 2 ** 25,
   /** A durable job has called it, and gets its failure in place of a dead letter. */
   CALLED: 2 ** 26,
-  /** It has run steps after the one that it has failed with, so it must not be retried. */
+  /** It is aborted, or has run steps after the one that it has failed with, so it must not be retried. */
   COMPENSATED: 2 ** 29,
   /** It was cancelled by force, and so are its descendants. */
   FORCED: 2 ** 30,
@@ -262,6 +262,18 @@ export function isOpenPipeline(job: Job): boolean {
 /** Whether it is open, and its code has been told of a cancellation. */
 export function isCancelling(job: Job | undefined): boolean {
   return isOpenState(job?.state) && cancelCauseOf(job!) !== undefined;
+}
+
+/** Whether it is open, and only its code may end it: it is aborted, or owes an undo, or will if a child completes. */
+export function isGuarded(job: Job | undefined): boolean {
+  const books = job?.history?.books;
+  if (books === undefined || !isOpenState(job!.state)) return false;
+  return books.owed + books.undoCalls > 0 || (books.marks & MARK.ABORTED) !== 0;
+}
+
+/** Whether it is suspended because its code cannot go on. */
+export function isBlocked(job: Job | undefined): boolean {
+  return job?.phase === 'suspended' && hasMark(job.history, MARK.BLOCKED);
 }
 
 /** When its deadline cancels it, or Infinity. */

@@ -6,6 +6,7 @@ import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { BEYOND, SIDE, numbersKey, sideKey } from './keys.ts';
 import type { Job } from './record.ts';
+import { Jobs } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;
 
@@ -58,4 +59,10 @@ export function descendantsCancellation(
   last = BEYOND,
 ): EffectOf<'jobSideSet'> {
   return sideEffect(sideKey(tenant, SIDE.ABORT, serial), numbersKey(last), nowUs);
+}
+
+/** Schedules the cancellation of the children that an open job has called so far. Those that it calls later compensate. */
+export function cancelChildren(context: PlanContext, job: Job): void {
+  const { state } = context;
+  emitSide(context, descendantsCancellation(state, job, state.feature(Jobs).lastSerial));
 }

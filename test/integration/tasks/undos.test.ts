@@ -1,0 +1,136 @@
+// What the broker knows of undos, over plain HTTP.
+
+import { describe, expect, test, vi } from 'vitest';
+import { callOf, child, scene } from './http-scene.ts';
+
+const start = (name: string) => ({ kind: 'start', name, undo: true });
+const run = (name: string) => ({ kind: 'run', name, result: 1, checked: true });
+const undo = (name: string, more = {}) => ({ kind: 'undo', name, ...more });
+const call = (id: string, more = {}, job = {}) => ({
+  ...callOf(child(id, job)),
+  input: 'hash',
+  ...more,
+});
+const ERROR = { name: 'StepError', code: 'history_mismatch', message: 'no "charge"' };
+const BLOCKED = { kind: 'blocked', steps: ['charge'], error: ERROR, delayMs: 60_000 };
+
+/** The job `a` is delivered. */
+async function running(mode: string, options = {}) {
+  const s = await scene(mode, options);
+  await s.submit('a');
+  const add = async (message, entries, more = {}) =>
+    s.write(message, (await s.history(message.jobId)).length, entries, more);
+  const entries = async (kind: string, id = 'a') =>
+    (await s.history(id)).entries.filter((it) => it.kind === kind);
+  return { ...s, add, entries, a: await s.next() };
+}
+
+test('the entries of a worker are stored as they are sent', async () => {
+  const s = await running('pop');
+  const sent = [
+    { kind: 'input', changes: [[['id'], 7]] },
+    start('charge'),
+    { ...run('charge'), unstarted: true },
+    { kind: 'start', name: 'log', cancellable: false },
+    { kind: 'wait', name: 'answer', events: ['yes', 'no'] },
+    { kind: 'interrupt', name: 'charge', error: ERROR },
+    { kind: 'failure', steps: [], last: 'charge' },
+    { kind: 'cancelCalls' },
+    { kind: 'abort', error: ERROR },
+    undo('charge', { error: ERROR, delayMs: 5000 }),
+  ];
+  expect(await s.add(s.a, sent)).toMatchObject({ status: 'stored' });
+  expect((await s.history()).entries).toMatchObject(sent);
+  expect(await s.job('a')).toMatchObject({ undosOwed: 1 });
+  for (const entry of [run('ship'), call('x'), { kind: 'start', name: 'ship' }])
+    expect(await s.add(s.a, [entry])).toMatchObject({ code: 'bad_request' });
+  await s.add(s.a, [undo('charge')]);
+  expect(await s.job('a')).not.toHaveProperty('undosOwed');
+  await s.ack(s.a, { status: 'dlq' });
+  expect(await s.job('a')).toMatchObject({ state: 'failed', compensated: true });
+  expect(await s.post('/jobs/a/retry')).toMatchObject({ code: 'job_not_retryable' });
+});
+
+test.each([
+  { kind: 'wait', name: 'w', events: [] },
+  { kind: 'wait', name: 'w', events: [{}] },
+  { kind: 'wait', name: 'w', event: 'a', events: ['b'] },
+  { kind: 'start' },
+  { kind: 'abort', error: 'text' },
+  BLOCKED,
+  call('x', { input: 'x'.repeat(65) }),
+])('the entry %j is refused', async (entry) => {
+  const s = await running('pop');
+  expect(await s.add(s.a, [entry])).toMatchObject({ status: 400 });
+});
+
+test('the undo of a call is owed once its child has completed', async () => {
+  const s = await running('pop');
+  await s.add(s.a, [call('x', { undo: true }), call('y', { undo: true })]);
+  expect(await s.job('a')).not.toHaveProperty('undosOwed');
+  await s.finish({ x: 1, y: 'dlq' });
+  await vi.waitFor(async () => expect(await s.entries('child')).toHaveLength(2));
+  expect(await s.job('a')).toMatchObject({ undosOwed: 1 });
+  expect((await s.entries('call'))[0]).toMatchObject({ input: 'hash', undo: true, job: 'x' });
+  expect((await s.post('/jobs/a/cancel?force=true')).job.undosSkipped).toEqual(['x']);
+});
+
+test('a call with an undo needs a child of its own', async () => {
+  const s = await running('pop');
+  await s.submit(child('theirs'));
+  await s.add(s.a, [call('open')]);
+  const own = { undo: true };
+  for (const entries of [
+    [call('x', own, { key: 'k' })],
+    [call('theirs', own)],
+    [call('open', own)],
+    [call('x'), call('x', own)],
+  ])
+    expect(await s.add(s.a, entries)).toMatchObject({ code: 'bad_request' });
+  await s.add(s.a, [call('theirs')]);
+  expect((await s.entries('call')).map((it) => it.shared)).toEqual([undefined, true]);
+});
+
+test.each(['abort', 'cancelCalls'])('%s ends each call that can be cancelled', async (kind) => {
+  const s = await running('pop');
+  const calls = [call('own'), call('spared', { cancellable: false }), call('found')];
+  await s.add(s.a, [...calls, call('undone', { undo: true })]);
+  await s.submit(child('found'), child('undone'));
+  await s.add(s.a, [{ kind }]);
+  const ends = async () => (await s.entries('child')).map((it) => `${it.job} ${it.state}`);
+  await vi.waitFor(async () => expect(await ends()).toEqual(['found detached', 'own cancelled']));
+  expect(await s.states('spared found undone')).toBe('waiting waiting waiting');
+});
+
+describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
+  test('a blocked job says why, and goes on at a retry or when a worker starts', async () => {
+    const s = await running(mode);
+    const block = async (message) => {
+      await s.add(message, [BLOCKED], { suspend: true });
+      const error = 'StepError [history_mismatch]: no "charge"';
+      expect(await s.job('a')).toMatchObject({ state: 'waiting', waitingFor: 'blocked', error });
+      expect(await s.pop()).toEqual([]);
+    };
+    await block(s.a);
+    expect(await s.post('/jobs/unblock', { queue: 'other' })).toMatchObject({ blocked: 0 });
+    expect(await s.post('/jobs/unblock', { queue: 'q' })).toMatchObject({ blocked: 1 });
+    await block(await s.next());
+    expect(await s.post('/jobs/a/retry')).toMatchObject({ retried: true });
+    await block(await s.next());
+    expect(await s.post('/jobs/a/retry?force=true')).toMatchObject({ retried: true });
+    expect((await s.entries('retry')).map((it) => it.force)).toEqual([undefined, true]);
+    await s.add(await s.next(), [], { suspend: true });
+    expect(await s.job('a')).toMatchObject({ waitingFor: 'step' });
+    expect(await s.post('/jobs/a/retry?force=true')).toMatchObject({ retried: false });
+  });
+
+  test('an aborted job cannot be forced to go on', async () => {
+    const s = await running(mode);
+    const dropped = [start('old'), undo('old', { skipped: true })];
+    await s.add(s.a, [...dropped, start('charge'), { kind: 'abort' }, BLOCKED], { suspend: true });
+    expect(await s.post('/jobs/a/retry?force=true')).toMatchObject({ code: 'job_not_retryable' });
+    expect(await s.job('a')).toMatchObject({ undosOwed: 1, undosSkipped: ['old'] });
+    await s.post('/jobs/a/cancel?force=true');
+    expect(await s.job('a')).toMatchObject({ state: 'cancelled', undosSkipped: ['old', 'charge'] });
+  });
+});
