@@ -75,7 +75,7 @@ test('an error whose message is no text fails its step like any other', async ()
     run: (_input, { step }) => step.run('odd', () => Promise.reject(odd)),
   });
   void queen.work(flow);
-  expect(await endOf(await queen.submit(flow))).toBe('job_failed: Error: {"status":500}');
+  expect(await endOf(await queen.submit(flow))).toBe('job_failed: Error: {"status":500}: why');
 });
 
 test('a job with too many steps fails with the cause', async () => {

@@ -1,4 +1,4 @@
-// Parallel branches that wait for their events again look like a race whose loser has taken an event.
+// Parallel branches that wait for their events again, and replays with `parseJson`.
 
 import { event, task } from '@queen-ts/client';
 import { expect, test } from 'vitest';
@@ -13,7 +13,7 @@ test.each(['early', 'late'])('rounds of parallel approvals get their %s events',
   const review = task('review', {
     async run(votes: number[][], { step }) {
       const ask = async (name) => {
-        await step.run(`ask ${name}`, () => (askedCount += 1));
+        await step.run(`ask ${name} ${votes.length}`, () => (askedCount += 1));
         return await step.waitForEvent(name, event(name));
       };
       while (votes.length < 3) votes.push(await Promise.all(NAMES.map(ask)));
@@ -32,15 +32,15 @@ test.each(['early', 'late'])('rounds of parallel approvals get their %s events',
   expect(askedCount).toBe(6);
 });
 
-test('a job whose first delivery gets to a second round goes on in the next', async () => {
+test('a wait beside a branch of several steps can be repeated', async () => {
   const { queen, clock, errors } = await start();
   const go = event<number>('go');
   const flow = task('flow', {
     retries: 0,
     async run(got: number[], { step, id }) {
-      const send = () => step.run('send', () => queen.job(id).sendEvent(go, got.length + 1));
-      const twoSteps = () => send().then(() => step.run('other', () => 0));
-      const late = () => twoSteps().then(() => step.run('last', () => 0));
+      const send = () => step.run(`send ${got.length}`, () => queen.job(id).sendEvent(go, got.length + 1));
+      const twoSteps = () => send().then(() => step.run(`other ${got.length}`, () => 0));
+      const late = () => twoSteps().then(() => step.run(`last ${got.length}`, () => 0));
       while (got.length < 2)
         got.push((await Promise.all([step.waitForEvent('go', go), late()]))[0]!);
       return got;

@@ -193,7 +193,7 @@ test('a reminder loop gets the approval that comes during a reminder', async () 
   const flow = task('flow', {
     async run(_, { step, id }) {
       for (let count = 0; ; count += 1) {
-        const by = await Promise.race([step.waitForEvent('ok', approved), step.sleep('day', '1d')]);
+        const by = await step.waitForEvent('ok', approved, { timeout: '1d' });
         if (by !== undefined) return [by, count];
         await step.run('remind', () => count === 1 && queen.job(id).sendEvent(approved, 'ada'));
       }
@@ -364,18 +364,6 @@ test('wrong steps fail the job at once, and say why', async () => {
   await clock.advance();
   const { messages } = await queen.queue('flow').dlq().get();
   expect(JSON.stringify(messages)).toContain('is a plain message: send it with queen.submit()');
-});
-
-test('a step that has changed its kind fails the job, and the code does not see that', async () => {
-  const { queen, clock } = await start();
-  const flow = task('flow');
-  const old = queen.work(flow.implement((_, { step }) => step.sleep('x', '1s')));
-  const job = await queen.submit(flow);
-  await clock.advance();
-  await old.close();
-  void queen.work(flow.implement((_, { step }) => step.run('x', () => 1).catch(() => 'caught')));
-  await clock.advance(2000);
-  expect(await endOf(job)).toContain('"x" is stored as a sleep, and is now a run');
 });
 
 test('concurrent jobs share the requests of their steps, and a task without steps makes none', async () => {

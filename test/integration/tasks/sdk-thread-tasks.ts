@@ -36,11 +36,11 @@ export const children = [child];
 export const rounds = task('rounds', {
   async run(_, { step }) {
     await new Promise((resolve) => setTimeout(resolve, 20));
+    const votes: unknown[] = [];
     const ask = async (name: string) => {
-      await step.run(`ask ${name}`, () => 0);
+      await step.run(`ask ${name} ${votes.length}`, () => 0);
       return await step.waitForEvent(name, event(name));
     };
-    const votes: unknown[] = [];
     while (votes.length < 2) votes.push(await Promise.all(['legal', 'finance'].map(ask)));
     return votes;
   },

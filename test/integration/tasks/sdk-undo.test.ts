@@ -107,7 +107,7 @@ test('the undos wait for running steps and for cancelled children', async () => 
     async run(_, { step }) {
       await act(step, 'first');
       const slow = act(step, 'slow', () => clock.sleep(1000).then(() => 'late'));
-      await Promise.all([slow, step.call('child', child), step.run('no', refuse)]);
+      await Promise.all([slow, step.call('child', child), step.sleep('s', 100).then(refuse)]);
     },
   });
   void queen.work([flow, child]);

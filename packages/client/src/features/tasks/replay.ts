@@ -196,7 +196,8 @@ export class Replay implements HistoryListener {
 
   onStep(record: StepRecord): void {
     const step = record.kind === 'undo' ? this.undos.onStored(record) : this.open.get(record.name);
-    if (step?.kind !== record.kind || this.#unstored?.has(record.name)) return;
+    if (step?.kind !== record.kind) return;
+    if (step.kind !== 'undo' && this.#unstored?.has(record.name)) return;
     step.record = record;
     step.draft = undefined;
     this.drafted.delete(step);

@@ -12,8 +12,9 @@ interface Waiting {
 export class Waits {
   /** It grows whenever the code has done all that it can. */
   turn = 0;
-  /** The latest turn in which the code has asked for a step. */
-  #askedTurn = 0;
+  /** The latest turn in which a sleep has ended, and the latest such turn in which the code has asked for a step. */
+  #wokenTurn = -1;
+  #wentOnTurn = -1;
   #byEvent: Map<string, Waiting> | undefined;
   /** The waits that have given their events, which count as used if the code asks for a step by that turn. */
   #given: { readonly step: Step; readonly byTurn: number }[] = [];
@@ -21,7 +22,7 @@ export class Waits {
   /** Sets the `refusal` of a second wait for one event. */
   onAsk(step: Step): void {
     for (const it of this.#given.splice(0)) if (this.turn <= it.byTurn) this.forget(it.step);
-    this.#askedTurn = this.turn;
+    if (this.#wokenTurn === this.turn) this.#wentOnTurn = this.turn;
     const { events } = step.asked;
     if (events === undefined) return;
     const byEvent = (this.#byEvent ??= new Map<string, Waiting>());
@@ -29,7 +30,7 @@ export class Waits {
     if (event === undefined)
       for (const it of events) byEvent.set(it, { step, askedTurn: this.turn });
     else
-      step.refusal = `the earlier wait "${byEvent.get(event)!.step.name}" can take its event "${event}". In place of Promise.race, use the option timeout or a list of events, and await a wait before you start further steps. Parallel branches need an event each`;
+      step.refusal = `the earlier wait "${byEvent.get(event)!.step.name}" can take its event "${event}". In place of Promise.race, use the option timeout or a list of events. Parallel branches need an event each`;
   }
 
   /** The code gets the outcome of a step. */
@@ -37,13 +38,14 @@ export class Waits {
     const { error, taken } = step.record!;
     // A `Promise.all` that fails drops the events that it has got.
     if (error !== undefined) this.#given = [];
+    if (step.kind === 'sleep') this.#wokenTurn = this.turn;
     const waiting = this.#waitingOf(step);
     if (waiting === undefined) return;
     if (taken === undefined) return this.forget(step);
-    // If the code has gone on without the wait, the wait may have lost a race.
+    // If the code has gone on after a sleep, the wait may have lost a race against it.
     this.#given.push({
       step,
-      byTurn: waiting.askedTurn === this.#askedTurn ? Infinity : this.turn,
+      byTurn: waiting.askedTurn >= this.#wentOnTurn ? Infinity : this.turn,
     });
     step.promise.onRead = () => this.forget(step);
   }
