@@ -107,3 +107,36 @@ test('a configured queue that its namespace leaves out is named, with the cure',
   client.queues(['llm.*']);
   expect(errors[1]).toContain('a queue named "llm.*"');
 });
+
+test('a blocked job is named with its repair, and a compensated one is not to be redriven', async () => {
+  const { queen, run, finding } = await start();
+  const error = { name: 'StepError', code: 'history_mismatch', message: 'no step' };
+  await queen.admin.call('POST /api/v1/configure', {
+    body: { queue: 'flows', options: { durableSteps: true } },
+  });
+  await queen.admin.call('POST /api/v1/jobs', {
+    body: { jobs: [{ queue: 'flows', group: 'g', id: 'a', payload: 1 }] },
+  });
+  const write = async (from: number, entry: object, suspend: boolean) => {
+    const [message] = await queen.queue('flows').group('g').batch(1).pop();
+    const jobs = [{ id: 'a', leaseId: message.leaseId, from, entries: [entry], suspend }];
+    await queen.admin.call('POST /api/v1/jobs/steps', { body: { jobs } });
+    return message;
+  };
+  expect(await finding('blocked')).toMatchObject({ status: 'ok' });
+  await write(0, { kind: 'blocked', steps: ['pay'], error, delayMs: 60_000 }, true);
+  const text = 'a: StepError [history_mismatch]: no step';
+  expect((await finding('blocked')).detail).toBe(`flows has 1 blocked job, such as ${text}`);
+  expect((await run('why flows Default')).out).toContain(text);
+  expect((await run('job list --blocked')).out).toContain('waiting (blocked)');
+  expect((await run('job get a')).out).toContain('queen-ts job retry a --force');
+  expect((await run('job retry a --force')).out).toContain('Retried the job a');
+  const { entries } = await queen.admin.call('GET /api/v1/jobs/:jobId/history', {
+    params: { jobId: 'a' },
+  });
+  expect(entries.at(-1)).toMatchObject({ kind: 'retry', force: true });
+  await queen.ack(await write(2, { kind: 'abort', error }, false), 'dlq');
+  const { detail, fix } = await finding('dlq');
+  expect(detail).toBe('flows has 1 dead letter and 1 compensated job');
+  expect(fix).not.toContain('redrive');
+});

@@ -107,8 +107,8 @@ test.each([
 ])('lists no job for %s', async (_, broker, status) => {
   const { pipelines, listed } = await examine(broker, pagesOf(backlog));
   expect(pipelines.status).toBe(status);
-  // The check of dependencies reads this list.
-  expect(listed).toEqual(['failed']);
+  // The checks of dependencies and of blocked jobs read these lists.
+  expect(listed).toEqual(['failed', null]);
 });
 
 test.each([

@@ -213,25 +213,25 @@ test('a job that has compensated cannot be retried', async () => {
   expect(await s.job('a')).toMatchObject({ state: 'failed', compensated: true });
 });
 
-test('a history has 10,000 steps, is read in order from anywhere, and moves to disk with its job', async () => {
+test('a history has 11,000 steps, is read in order from anywhere, and moves to disk with its job', async () => {
   const s = await flows('ordered');
   const first = await s.begin();
-  for (let from = 0, size = 1; from < 10_000; from += size, size = 1 + ((from * 7) % 400)) {
-    size = Math.min(size, 10_000 - from);
+  for (let from = 0, size = 1; from < 11_000; from += size, size = 1 + ((from * 7) % 400)) {
+    size = Math.min(size, 11_000 - from);
     const entries = Array.from({ length: size }, (_, i) => ({ kind: 'run', name: `${from + i}` }));
     expect((await s.write(first, from, entries)).length).toBe(from + size);
   }
-  expect((await s.write(first, 10_000, [run('more')])).code).toBe('history_full');
-  expect(await s.event('a')).toMatchObject({ status: 413, code: 'history_full' });
-  expect((await s.write(first, 10_000, [{ kind: 'failure' }])).status).toBe('stored');
+  expect((await s.write(first, 11_000, [run('more')])).code).toBe('history_full');
+  expect((await s.write(first, 11_000, [{ kind: 'failure' }])).status).toBe('stored');
+  expect(await s.event('a')).toMatchObject({ status: 200 });
   await s.ack(first, { result: 1 });
   const small = await s.begin('b');
   for (let i = 0; i < 40; i += 1) await s.write(small, i, [run(`${i}`, 'x'.repeat(300))]);
   await s.ack(small, { result: 1 });
   await s.clock.advance(700_000);
   for (const [id, from, to] of [
-    ['a', 0, 10_000],
-    ['a', 7777, 10_000],
+    ['a', 0, 11_000],
+    ['a', 7777, 11_000],
     ['b', 3, 40],
   ]) {
     const { entries } = await s.get(`/jobs/${id}/history?from=${from}`);

@@ -1,6 +1,7 @@
 // What the broker knows of undos, over plain HTTP.
 
 import { describe, expect, test, vi } from 'vitest';
+import { GROUP } from '../jobs/over-http.ts';
 import { callOf, child, scene } from './http-scene.ts';
 
 const start = (name: string) => ({ kind: 'start', name, undo: true });
@@ -132,5 +133,107 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     expect(await s.job('a')).toMatchObject({ undosOwed: 1, undosSkipped: ['old'] });
     await s.post('/jobs/a/cancel?force=true');
     expect(await s.job('a')).toMatchObject({ state: 'cancelled', undosSkipped: ['old', 'charge'] });
+  });
+});
+
+describe.each(['ordered', 'pop'])('in %s mode, a job that owes an undo', (mode) => {
+  const OPTIONS = { retryLimit: 0, leaseTime: 10, maxDeliveries: 1, deadLetterQueue: true };
+  const charged = async (options = {}) => {
+    const s = await running(mode, { ...OPTIONS, ...options });
+    if (mode === 'pop') {
+      const limits = { retryLimit: 0, maxDeliveries: 1, invisibleMs: 10_000 };
+      await s.send('PUT', `${GROUP}/mode`, { mode, options: limits });
+    }
+    await s.add(s.a, [start('charge'), run('charge')]);
+    return s;
+  };
+  const ENDS = {
+    'a rejection': (s, it) => s.ack(it, { status: 'dlq', error: 'TypeError [E1]: boom' }),
+    'its last failure': (s, it) => s.ack(it, { status: 'failed' }),
+    'an ack without a result': (s, it) => s.ack(it),
+    'a crash loop': (s) => s.clock.advance(61_000),
+    'a pop that completes it': async (s, it) => {
+      await s.ack(it, { status: 'retry' });
+      expect(await s.pop('autoAck=true')).toEqual([]);
+    },
+  };
+
+  test.each(Object.keys(ENDS))('is aborted and then blocked in place of %s', async (name) => {
+    const s = await charged();
+    await ENDS[name](s, s.a);
+    const again = await s.next();
+    expect(await s.entries('abort')).toMatchObject([{ error: { name: expect.any(String) } }]);
+    await ENDS[name](s, again);
+    const blocked = { waitingFor: 'blocked', error: expect.stringContaining('[undos_owed]') };
+    await vi.waitFor(async () => expect(await s.job('a')).toMatchObject(blocked));
+    await s.post('/jobs/a/retry');
+    const last = await s.next();
+    await s.add(last, [undo('charge')]);
+    await s.ack(last, { status: 'dlq' });
+    expect(await s.job('a')).toMatchObject({ state: 'failed', compensated: true });
+  });
+
+  test('completes with a result, unless it is aborted', async () => {
+    const s = await charged();
+    await s.ack(s.a, { result: null });
+    expect(await s.job('a')).toMatchObject({ state: 'completed' });
+    expect(await s.job('a')).not.toHaveProperty('undosSkipped');
+    await s.submit('b');
+    const b = await s.next();
+    await s.add(b, [{ kind: 'abort', error: ERROR }]);
+    const completion = { leaseId: b.leaseId, result: 1 };
+    expect(await s.post('/jobs/b/complete', completion)).toMatchObject({ code: 'bad_request' });
+    await s.ack(b, { result: 1 });
+    expect(await s.job('b')).toMatchObject({ waitingFor: 'blocked' });
+  });
+
+  test('is cancelled only after that undo', async () => {
+    const s = await charged();
+    await s.post('/jobs/a/cancel');
+    await s.ack(s.a);
+    const again = await s.next();
+    expect((await s.entries('abort'))[0]).not.toHaveProperty('error');
+    await s.add(again, [undo('charge')]);
+    await s.ack(again);
+    expect(await s.states('a')).toBe('cancelled');
+  });
+
+  test('outlasts its retention, and is aborted', async () => {
+    const s = await charged({ retentionEnabled: true, retentionSeconds: 60 });
+    await s.add(s.a, [], { suspend: true });
+    await s.clock.advance(120_000);
+    const again = await s.next();
+    expect(await s.entries('abort')).toHaveLength(1);
+    await s.add(again, [undo('charge')]);
+    await s.ack(again, { status: 'dlq' });
+    expect(await s.states('a')).toBe('failed');
+  });
+});
+
+test('the ack of a later message does not pass a job that owes an undo', async () => {
+  const s = await scene('ordered');
+  await s.submit('a', 'b', 'c');
+  const [, b, c] = await s.pop();
+  await s.write(b, 0, [start('charge')]);
+  await s.ack(c, { result: 1 });
+  expect(await s.states('a b c')).toBe('completed waiting waiting');
+  expect((await s.next()).jobId).toBe('b');
+});
+
+describe.each(['ordered', 'pop'])('in %s mode, a cancellation ends a backoff', (mode) => {
+  test.each([
+    ['failed', 'before'],
+    ['retry', 'before'],
+    ['failed', 'after'],
+  ])('of a %s ack %s it', async (status, when) => {
+    const s = await running(mode);
+    await s.add(s.a, [run('charge')]);
+    if (when === 'after') await s.post('/jobs/a/cancel');
+    await s.ack(s.a, { status, delayMs: 3_600_000 });
+    if (when === 'before') await s.post('/jobs/a/cancel');
+    // A later failure has its backoff.
+    await s.ack(await s.next(), { status, delayMs: 3_600_000 });
+    await s.clock.advance(1000);
+    expect(await s.pop()).toEqual([]);
   });
 });

@@ -51,14 +51,15 @@ function addLists(job: Command, context: CliContext): void {
     .option('--queue <queue>', 'only in this queue', parseName)
     .addOption(new Option('--state <state>', 'only in this state').choices(JOB_STATES))
     .option('--parent <id>', 'only the children of this job', parseName)
+    .option('--blocked', 'only the jobs whose code cannot go on')
     .option('-n, --limit <count>', 'most rows', parseCount, 100)
     .action((options: ConnectionOptions & JobListOptions & { limit: number }) =>
       withBroker(context, options, ({ queen, out }) =>
         printPages(context, out, {
           limit: options.limit,
           read: (limit, after) => {
-            const { state, parent } = options;
-            return queen.listJobs({ ...filterOf(options), state, parent, limit, after });
+            const { state, parent, blocked } = options;
+            return queen.listJobs({ ...filterOf(options), state, parent, blocked, limit, after });
           },
           none: 'No jobs.',
           columns: [
@@ -124,6 +125,8 @@ function addGet(job: Command, context: CliContext): void {
           ['Progress', jsonOf(status.progress)],
           ['Result', jsonOf(status.result)],
           ['Error', status.error],
+          ['Undos owed', status.undosOwed],
+          ['Undos skipped', status.undosSkipped?.join(', ')],
           ['History', status.historyLength ? `queen-ts job history ${id}` : undefined],
           ['Repair', repairOf(status)],
         ]);
@@ -135,17 +138,21 @@ function addGet(job: Command, context: CliContext): void {
 }
 
 function addChanges(job: Command, context: CliContext): void {
-  withExamples(brokerCommand(job, 'retry', 'run a failed job again'), [
+  withExamples(brokerCommand(job, 'retry', 'run a failed or blocked job again'), [
     `queen-ts job retry ${ID} --dependents`,
     `queen-ts job retry ${ID}`,
   ])
     .argument('<id>', 'the id of the job', parseName)
     .option('--dependents', 'also open the dependent jobs that failed with it')
-    .action((id: string, options: ConnectionOptions & { dependents?: boolean }) =>
+    .option('--force', 'let a blocked job go on without the stored step that blocks it')
+    .action((id: string, options: ConnectionOptions & { dependents?: boolean; force?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
-        const [handle, { dependents }] = [queen.job(id), options];
+        const [handle, { dependents, force }] = [queen.job(id), options];
         const { hasDependents } = await handle.status();
-        const retried = await handle.retry({ dependents });
+        const { retried } = await queen.admin.call('POST /api/v1/jobs/:jobId/retry', {
+          params: { jobId: id },
+          query: { dependents, force },
+        });
         if (retried) {
           const rest = dependents
             ? ', and the jobs that failed with it'
@@ -225,13 +232,16 @@ function addRemove(job: Command, context: CliContext): void {
     );
 }
 
-function stateOf({ state, leaseExpired, cancelRequested }: JobStatus): string {
+function stateOf({ state, leaseExpired, cancelRequested, waitingFor }: JobStatus): string {
+  if (waitingFor === 'blocked') return `${state} (blocked)`;
   if (leaseExpired) return `${state} (lease expired)`;
   return cancelRequested ? `${state} (cancelling)` : state;
 }
 
 function repairOf(status: JobStatus): string | undefined {
   const { id, state, failedWith, hasDependents, compensated, parent } = status;
+  if (status.waitingFor === 'blocked')
+    return `roll its code back or fix it, and start a worker. Or give the stored step up: queen-ts job retry ${id} --force`;
   if (state !== 'failed' || failedWith === 'dependency' || compensated) return undefined;
   // A child that a task has called runs again with its parent.
   if (parent !== undefined) return `queen-ts job get ${parent}`;
@@ -245,7 +255,7 @@ function whyNoRetry({ state, key, failedWith }: JobStatus): string {
     return 'the job was not retried: an open job has its key, or it has no dead letter to replay';
   return state === 'failed'
     ? 'the job has no dead letter to replay: submit it again'
-    : `the job is ${state}, and only a failed one can be retried`;
+    : `the job is ${state}, and only a failed or blocked one can be retried`;
 }
 
 function jsonOf(value: unknown): string | undefined {

@@ -1,6 +1,7 @@
 // `queen-ts why`: why a group does or does not get the next message of a partition.
 
-import type { Explanation } from '@queen-ts/client';
+import { QueenError } from '@queen-ts/client';
+import type { Explanation, JobStatus, Queen } from '@queen-ts/client';
 import type { Command } from 'commander';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions, Session } from '../conventions/connection.ts';
@@ -40,11 +41,33 @@ async function explain(
     group: group === QUEUE_MODE ? undefined : group,
   });
   const named = await queen.admin.explain(queue, group ?? null, partition);
-  if (group !== undefined) return out.record(named, fieldsOf(named));
+  const blocked = await blockedJobsOf(queen, queue, partition);
+  const withJobs = (why: Explanation): [string, unknown][] => [
+    ...fieldsOf(why),
+    ...blocked
+      .filter((it) => it.group === why.group)
+      .map(({ id, error }): [string, unknown] => ['Blocked job', `${id}: ${error}`]),
+  ];
+  const blockedJobs = blocked.length === 0 ? undefined : blocked;
+  if (group !== undefined) return out.record({ ...named, blockedJobs }, withJobs(named));
   const groups: Explanation[] = [];
   for (const row of rows) groups.push(await queen.admin.explain(queue, row.group, partition));
   // Scripts read the explanation for consumers without a group at the top level.
-  out.record({ ...named, groups }, ...(groups.length === 0 ? [named] : groups).map(fieldsOf));
+  out.record(
+    { ...named, groups, blockedJobs },
+    ...(groups.length === 0 ? [named] : groups).map(withJobs),
+  );
+}
+
+/** The newest few. There are none for a caller that may not list jobs. */
+async function blockedJobsOf(queen: Queen, queue: string, partition: string): Promise<JobStatus[]> {
+  try {
+    const { rows } = await queen.listJobs({ queue, partition, blocked: true, limit: 5 });
+    return rows.filter(({ waitingFor }) => waitingFor === 'blocked');
+  } catch (error) {
+    if (error instanceof QueenError && (error.status ?? 500) < 500) return [];
+    throw error;
+  }
 }
 
 /** Says what an unsettled message keeps from retention. */

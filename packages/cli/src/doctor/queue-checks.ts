@@ -13,6 +13,7 @@ import { checkDependencies } from './dependency-check.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkIds } from './id-check.ts';
+import { checkBlocked, checkDeadLetters } from './job-checks.ts';
 import { checkPipelines } from './pipeline-check.ts';
 import { checkPools } from './pool-check.ts';
 
@@ -43,6 +44,7 @@ export const QUEUE_CHECKS: Readonly<Record<string, Check>> = {
   schedules: checkSchedules,
   pools: checkPools,
   dependencies: checkDependencies,
+  blocked: checkBlocked,
   pipelines: checkPipelines,
   labels: checkLabels,
 };
@@ -221,17 +223,6 @@ async function unattendedKafkaGroups(queen: Queen): Promise<string[]> {
     after = page.nextAfter ?? undefined;
   } while (after !== undefined);
   return problems;
-}
-
-async function checkDeadLetters(queen: Queen): Promise<Finding> {
-  const problems = (await listQueues(queen)).flatMap(({ name, messages: { deadLetter } }) =>
-    deadLetter ? `${name} has ${plural(deadLetter, 'dead letter')}` : [],
-  );
-  return warnOf(
-    problems,
-    'there are no dead letters',
-    'See why with `queen-ts dlq list QUEUE`, then redrive or purge them.',
-  );
 }
 
 /** It only advises, because the defaults are no fault. */

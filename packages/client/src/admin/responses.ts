@@ -224,6 +224,7 @@ export interface Routes {
       | 'state'
       | 'parent'
       | 'retrying'
+      | 'blocked'
       | 'after'
       | 'limit';
     response: JobList;

@@ -35,7 +35,8 @@ export interface CursorMove {
 
 /** The status to settle a hand-out with, and the error texts for dead letters and notes, which are not encrypted. */
 export interface HandoutVerdict extends Pick<AckReports, 'errors'> {
-  readonly status: number;
+  /** Undefined if the group has stopped at the message instead. */
+  readonly status: number | undefined;
 }
 
 /** Offsets of one partition, and what has happened to them without an ack. The range may be empty. */
@@ -43,6 +44,10 @@ export interface MovedRange {
   readonly cause:
     | TrimCause
     | 'skipped'
+    /** Retention keeps them only because they are guarded. */
+    | 'outlived'
+    /** They are guarded, and a pop would complete them. */
+    | 'autoAcked'
     /** Their lease was ended, or had expired. */
     | 'released'
     | 'timedOut'
@@ -78,6 +83,21 @@ export interface CursorNotes {
   /** The offset whose `retry` ack has set its current backoff. */
   readonly delayedOffset: number | undefined;
 }
+
+/**
+ * What takes the place of a dead letter. `reported`: the error goes to the code of the job's caller. `kept`: the job has
+ * undos to run, so it is suspended now, and the caller must stop at its message.
+ */
+export type MessageFate = 'reported' | 'kept' | undefined;
+
+/** The first guarded message that an ordered ack must not pass, and whether the ack would have completed it. */
+export interface Barrier {
+  readonly offset: number;
+  readonly isCompleted: boolean;
+}
+
+/** Settles a batch. It gets the error texts for dead letters and notes. */
+export type MoveCursor<T> = (errors: AckReports['errors'], barrier: Barrier | undefined) => T;
 
 /** A message of a group, by numbers. */
 export type GroupMessage = Readonly<Record<'partition' | 'group' | 'offset', number>>;
@@ -124,8 +144,8 @@ export interface JobHooks {
 
   /** Refuses acks whose reports cannot be stored. */
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined;
-  /** Runs `move`, which settles the batch. It gets the error texts for dead letters and notes. */
-  settling<T extends CursorMove>(batch: AckedBatch, move: (errors: AckReports['errors']) => T): T;
+  /** Runs `move`. */
+  settling<T extends CursorMove>(batch: AckedBatch, move: MoveCursor<T>): T;
   /** Call it before an effect on many cursors completes a whole lease. `named` has the items, unless the ack is by lease. */
   completingLease(cursorRow: number, named?: NamedBatch): void;
   /** Call it before an item settles a hand-out. */
@@ -136,8 +156,8 @@ export interface JobHooks {
    */
   ackedLate(command: AckCommand, item: number, offset: number | undefined): string | undefined;
 
-  /** Whether the failure of a message goes to the code of the job that has called it, in place of a dead letter. */
-  reportsFailure(message: GroupMessage): boolean;
+  /** Call it before a group gives a message up. */
+  ending(message: GroupMessage, error: string): MessageFate;
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
   /** Call it before a replay. Returns undefined if the caller's job `id` must not be retried, or an open job has its key. */

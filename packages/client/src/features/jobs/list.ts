@@ -31,6 +31,8 @@ export interface JobListOptions extends JobFilter {
   readonly parent?: string | undefined;
   /** Only the open jobs with a failed attempt. */
   readonly retrying?: boolean | undefined;
+  /** Only the jobs whose code cannot go on. */
+  readonly blocked?: boolean | undefined;
   /** The `nextAfter` of the previous page. */
   readonly after?: string | null | undefined;
   /** Default 100, at most 1,000. */
@@ -57,8 +59,16 @@ const REMOVAL_MS = 600_000;
 
 /** Reads one page. It goes on through the empty pages that the broker returns during a long search. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
-  knownKeys('listJobs()', options, [...FILTER, 'state', 'parent', 'retrying', 'after', 'limit']);
-  const { state, parent, retrying, after, limit = 100 } = options;
+  knownKeys('listJobs()', options, [
+    ...FILTER,
+    'state',
+    'parent',
+    'retrying',
+    'blocked',
+    'after',
+    'limit',
+  ]);
+  const { state, parent, retrying, blocked, after, limit = 100 } = options;
   const page = {
     after: after ?? undefined,
     limit: Math.min(wholeNumber('limit', limit, 1), JOBS_MAX),
@@ -68,7 +78,7 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
     throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
   if (parent !== undefined) nonEmpty('parent', parent);
   for (;;) {
-    const query = { ...filter, state, parent, retrying, ...page };
+    const query = { ...filter, state, parent, retrying, blocked, ...page };
     const { jobs, next } = await parts.consumers.jobRoutes.call('GET /api/v1/jobs', { query });
     if (jobs.length > 0 || next == null) return { rows: jobs, nextAfter: next ?? null };
     page.after = next;

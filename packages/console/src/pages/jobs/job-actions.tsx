@@ -14,7 +14,8 @@ const KINDS = [
     method: 'retry',
     verb: 'Retry',
     done: 'Retried',
-    appliesTo: ({ state, compensated }: JobStatus) => state === 'failed' && !compensated,
+    appliesTo: ({ state, compensated, waitingFor }: JobStatus) =>
+      (state === 'failed' && !compensated) || waitingFor === 'blocked',
     effect:
       'A retried job goes to the end of its partition, and runs again. A task goes on at the failed step.',
     obstacle: 'had no dead letter to replay, a failed dependency, or the key of an open job',

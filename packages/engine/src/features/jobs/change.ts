@@ -10,6 +10,7 @@ import { endLeases, requestCancellation } from './cancellation/cancel.ts';
 import { withholdJob } from './cancellation/unblock.ts';
 import { CatchUp } from './catch-up.ts';
 import { giveUp } from './children/abort.ts';
+import { refusesSuccess } from './history/guard.ts';
 import { raise } from './lifecycle/raise.ts';
 import { eventOfSuccess, lacksResult } from './lifecycle/reports.ts';
 import { groupsAt } from './places.ts';
@@ -38,6 +39,9 @@ const refused = (code: Refused['code'], message: string): Refused => ({
 
 const NO_ROOM =
   "the state's memory budget or the tenant's quota still has no room for this result: free some, or send a shorter one";
+
+const NOT_UNDONE =
+  'the job is aborted or owes undos: run those, or complete one that is not aborted with a result';
 
 /** The refusal of a worker that does not hold its job. */
 export const NOT_HELD = refused(
@@ -91,6 +95,7 @@ export function planChangeJob(
     } as const;
     return { kind: 'changeJob', state: raise(context, job, event).state };
   }
+  if (refusesSuccess(job, command)) return refused('bad_request', NOT_UNDONE);
   let event = eventOfSuccess(context, job, command);
   if (event.kind === 'completed') {
     // The first result without room ends its job. A later one changes nothing, so its worker is told.

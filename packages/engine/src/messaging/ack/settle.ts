@@ -6,7 +6,7 @@
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
 import { mayConcernJobs } from '../../state/job-hooks.ts';
-import type { CursorMove } from '../../state/job-hooks.ts';
+import type { Barrier, CursorMove, GroupAt } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { deadLetterCostMax, fileDeadLetter } from '../dead-letters/file.ts';
@@ -14,7 +14,7 @@ import { noteError } from '../delivery-notes/plan.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
 import { countUnstarted, refund } from '../flow-control/refund.ts';
 import { movedTo, NO_ATTEMPT, readCursor, released, withRetries } from '../groups/cursor-row.ts';
-import { passNextSkipped } from '../groups/skipping.ts';
+import { passNextSkipped, stopAtHeld } from '../groups/skipping.ts';
 import { countLeased } from '../pop/gaps.ts';
 import { SKIPPED, isSkippedStatus, withSkippedStatuses } from './skipped-signals.ts';
 import { Failures, failuresAt } from './failures.ts';
@@ -75,14 +75,29 @@ function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
   const statuses = withSkippedStatuses(context, settling.cursorRow, settling.marks);
   const marks =
     statuses === settling.marks.statuses ? settling.marks : { ...settling.marks, statuses };
-  return context.jobs.settling(settling, (errors) =>
-    moveCursor(
+  return context.jobs.settling(settling, (errors, barrier) => {
+    const own = barrier ? withBarrier(marks, barrier) : marks;
+    return moveCursor(
       context,
-      errors === settling.command.errors && marks === settling.marks
+      errors === settling.command.errors && own === settling.marks
         ? settling
-        : { ...settling, marks, command: { ...settling.command, errors } },
-    ),
-  );
+        : { ...settling, marks: own, command: { ...settling.command, errors } },
+    );
+  });
+}
+
+/** Adds marks that give the message at a barrier back, and still complete those before it. */
+function withBarrier({ offsets, items, statuses }: Marks, barrier: Barrier): Marks {
+  const { offset, isCompleted } = barrier;
+  const count = isCompleted && offset > 0 ? 2 : 1;
+  const longer = new Uint8Array(statuses.length + 2);
+  longer.set(statuses);
+  longer.set([SKIPPED.LAST, ACK_STATUS.COMPLETED], statuses.length);
+  return {
+    offsets: offsets.concat([offset, offset - 1].slice(0, count)),
+    items: items.concat([statuses.length, statuses.length + 1].slice(0, count)),
+    statuses: longer,
+  };
 }
 
 function moveCursor(context: PlanContext, settling: Settling): SettleResult {
@@ -160,6 +175,7 @@ function passHead(
   let deadLettered = 0;
   let isRedelivered = false;
   let isStopped = false;
+  let isKept = false;
   let offset = at.head;
   for (const [marked, { status, item }] of strongestFrom(marks, at.head)) {
     // A message that no item names is passed only if a later one was completed, or if it is skipped.
@@ -174,19 +190,25 @@ function passHead(
     isRedelivered = status === ACK_STATUS.RETRY || status === SKIPPED.LAST;
     if (isRedelivered) break;
     const isFailed = status === ACK_STATUS.FAILED;
-    const isReported =
-      status !== ACK_STATUS.COMPLETED && context.jobs.reportsFailure({ partition, group, offset });
+    isRedelivered = isFailed && !failures.givesUp(offset);
+    if (isRedelivered) break;
+    const error = textOf(item) ?? DEFAULT_ERROR;
+    const fate =
+      status === ACK_STATUS.COMPLETED
+        ? undefined
+        : context.jobs.ending({ partition, group, offset }, error);
+    isKept = fate === 'kept';
+    if (isKept) break;
+    const isReported = fate === 'reported';
     const isLetter = becomesDeadLetter(settling.queue, status) && !isReported;
     isStopped = isLetter && (!context.letters.hasRoom || context.spent.deadLetter);
-    isRedelivered = isFailed && (isStopped || !failures.givesUp(offset));
-    if (isRedelivered || isStopped) break;
+    isRedelivered = isFailed && isStopped;
+    if (isStopped) break;
     if (isLetter) {
       deadLettered += 1;
       const retryCount = isFailed ? failures.before(offset) : failuresAt(cursor, offset);
-      const letter = { partition, group, offset, retryCount, error: textOf(item) ?? DEFAULT_ERROR };
-      fileDeadLetter(context, letter);
-    } else if (isFailed || isReported)
-      context.jobs.gaveUp({ partition, group, offset }, textOf(item) ?? DEFAULT_ERROR, 0);
+      fileDeadLetter(context, { partition, group, offset, retryCount, error });
+    } else if (isFailed || isReported) context.jobs.gaveUp({ partition, group, offset }, error, 0);
     offset = marked + 1;
   }
   const moved = settled(movedTo(cursor, offset));
@@ -194,12 +216,17 @@ function passHead(
   if (isRedelivered)
     delayedOffset = redeliver(context, settling, { cursor: moved, offset, failures });
   else context.emitMove(moved);
+  if (isKept) stopAtHeld(context, ownerOf(context, moved), offset);
   return {
     isReleased: true,
     deadLettered,
     delayedOffset,
     ...(isStopped ? { stoppedAt: offset } : {}),
   };
+}
+
+function ownerOf({ state }: PlanContext, { group, partition }: CursorPutEffect): GroupAt {
+  return { group: state.groups.get(group)!, row: state.partitions.numbers.get(partition) };
 }
 
 /** Writes a released cursor that will deliver `offset` again, and records its failure, backoff and error text. Returns the offset if a `retry` item delays it. */

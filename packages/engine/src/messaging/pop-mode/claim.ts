@@ -25,7 +25,7 @@ import { seedOfTarget, visibleEnd } from '../pop/claiming.ts';
 import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
 import { holdsForeignKey } from '../pop/foreign-key.ts';
 import { claimEnd, keptOffsets, takeOffsets } from '../pop/gaps.ts';
-import { withMarks } from '../pop/job-claims.ts';
+import { keepGuarded, withMarks } from '../pop/job-claims.ts';
 import { reserveSolo } from '../pop/solo.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
@@ -103,6 +103,8 @@ export function claimShared(
     { target, offsets },
     { from: freshFrom, toExclusive: room.freshEnd, countMax: freshCount },
   );
+  const mayEndJobs = target.queue.jobCount > 0 && claiming.command.autoAck;
+  if (mayEndJobs && offsets.some((it) => keepGuarded(context, target, it, it + 1))) return 1;
   const isShortened = target.queue.jobCount > 0 && keepFitting(context, target, offsets);
   const taken = take(
     context,

@@ -12,6 +12,7 @@ import { fileDeadLetter } from '../dead-letters/file.ts';
 import { deadLetterId } from '../dead-letters/id.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
 import { putHandout, settleHandouts } from '../groups/moves.ts';
+import { stopAtHeld } from '../groups/skipping.ts';
 import { batchChargeMax } from './delivery-limit.ts';
 import { readHandout, waiting } from './handout-row.ts';
 
@@ -34,7 +35,7 @@ export interface EndedMessage {
 /**
  * Ends the message of a hand-out, which must be retained. Returns undefined when the disk has no
  * room for the dead letter; the message is then kept, and delivered again after its group's longest
- * backoff. It is also kept if its queue has `pauseOnFailure`, unless its worker has rejected it.
+ * backoff. It is also kept if its queue has `pauseOnFailure`, unless its worker has rejected it, and if its job owes undos.
  */
 export function endMessage(
   context: PlanContext,
@@ -45,7 +46,6 @@ export function endMessage(
   const { group, reason } = end;
   const handout = readHandout(state, row);
   const { partition, offset } = handout;
-  const isFiled = createsDeadLetter(group, reason) && !context.jobs.reportsFailure(handout);
   const waitUs = waitOf(group.popOptions.backoffMs, Infinity) * 1000;
   const laterUs = state.nowUs + Math.max(waitUs, NO_ROOM_WAIT_US_MIN);
   if (group.queue.options.pauseOnFailure && reason !== END_REASON.REJECTED) {
@@ -55,14 +55,22 @@ export function endMessage(
     putHandout(context, { ...handout, charged, ...waiting(isPaused ? state.nowUs : laterUs) });
     return undefined;
   }
+  const error =
+    end.error || openError(state, group.queue.tenant, handout.error) || REASON_TEXTS[reason]!;
+  const fate = context.jobs.ending(handout, error);
+  if (fate === 'kept')
+    return void stopAtHeld(
+      context,
+      { group, row: state.partitions.numbers.get(partition) },
+      offset,
+    );
+  const isFiled = createsDeadLetter(group, reason) && fate !== 'reported';
   if (isFiled && !context.mayFile) {
     const latestUs = group.queue.options.durableSteps ? state.nowUs + TASK_WAIT_US_MAX : Infinity;
     putHandout(context, { ...handout, ...waiting(Math.min(laterUs, latestUs)) });
     group.count('dead_letter_put_off');
     return undefined;
   }
-  const error =
-    end.error || openError(state, group.queue.tenant, handout.error) || REASON_TEXTS[reason]!;
   if (isFiled) {
     const { attempt, failures, firstUs, deliveredUs, worker } = handout;
     const details = new ByteWriter({ capacity: 32 });

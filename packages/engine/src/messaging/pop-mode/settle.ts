@@ -138,7 +138,19 @@ function settleItem(context: PlanContext, it: Item): void {
   if (!mayConcernJobs(group.queue, command)) return applyStatus(context, it, status, named);
   const { status: verdict, errors } = context.jobs.settlingHandout(row, command, item);
   const shown = errors === command.errors ? it : { ...it, command: { ...command, errors } };
-  applyStatus(context, shown, verdict, named);
+  if (verdict === undefined) noteKept(context, it, row);
+  else applyStatus(context, shown, verdict, named);
+}
+
+/** Reports a message that is delivered again in place of its end. */
+function noteKept(
+  { state }: PlanContext,
+  { item, outcome }: Pick<Item, 'item' | 'outcome'>,
+  row: number,
+): void {
+  const { handouts, nowUs } = state;
+  outcome.results[item] = SETTLED_AS.RETRY_SCHEDULED;
+  outcome.visibleUs[item] = handouts.isStopped(row) ? nowUs : handouts.visibleUs.get(row);
 }
 
 function applyStatus(
@@ -301,9 +313,7 @@ function end(
         ...readHandout(context.state, row),
         error: shortened(context.state, group, error),
       });
-    outcome.results[item] = SETTLED_AS.RETRY_SCHEDULED;
-    outcome.visibleUs[item] = context.state.handouts.visibleUs.get(row);
-    return;
+    return noteKept(context, { item, outcome }, row);
   }
   const { exit, deadLetter } = ended;
   outcome.reasons[item] = reason;

@@ -23,6 +23,7 @@ import {
 import { putCursor } from '../groups/moves.ts';
 import { passNextSkipped, passSkipped, stopAtHeld } from '../groups/skipping.ts';
 import { claimShared } from '../pop-mode/claim.ts';
+import { keepGuarded } from './job-claims.ts';
 import { BatchLimits } from './batch-limits.ts';
 import { limitForJobs, recordClaim, takeWithinBudget } from './budget.ts';
 import { leaseEndUs, seedOfTarget, visibleEnd } from './claiming.ts';
@@ -130,6 +131,7 @@ function claimOrdered(
   const batchTo =
     hasJobs && !group.conflation ? state.feature(BatchLimits).endOf(target, start) : end;
   const visible = Math.min(end, rest?.toExclusive ?? end, batchTo);
+  if (hasJobs && claiming.command.autoAck && keepGuarded(context, target, from, visible)) return 1;
   return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible });
 }
 

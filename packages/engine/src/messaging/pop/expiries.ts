@@ -19,9 +19,12 @@ import {
   withRetries,
 } from '../groups/cursor-row.ts';
 import { putCursor, putHandout } from '../groups/moves.ts';
+import { stopAtHeld } from '../groups/skipping.ts';
 import { readHandout } from '../pop-mode/handout-row.ts';
 
 const US_PER_MS = 1000;
+
+const TOO_OFTEN = 'Delivered too often without an ack';
 
 /** The counts of a cursor whose leases have never expired. */
 export const NO_EXPIRIES = {
@@ -123,8 +126,14 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
     putCursor(context, withRetries(cursor, { soloExpiries, soloOffset: offset, backoffUntilUs }));
     return;
   }
-  if (keepsDeadLetters && !context.jobs.reportsFailure({ ...cursor, offset })) {
-    const error = `Delivered too often without an ack: the lease of delivery ${deliveries} expired while the message was alone (${limit} is ${options[limit]})`;
+  const fate = context.jobs.ending({ ...cursor, offset }, TOO_OFTEN);
+  if (fate === 'kept') {
+    if (cursor.next >= offset || group.conflation) stopAtHeld(context, { group, row }, offset);
+    else putCursor(context, cursor);
+    return;
+  }
+  if (keepsDeadLetters && fate !== 'reported') {
+    const error = `${TOO_OFTEN}: the lease of delivery ${deliveries} expired while the message was alone (${limit} is ${options[limit]})`;
     fileDeadLetter(context, {
       partition: cursor.partition,
       group: cursor.group,
@@ -132,7 +141,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
       retryCount,
       error,
     });
-  } else context.jobs.gaveUp({ ...cursor, offset }, 'Delivered too often without an ack', 0);
+  } else context.jobs.gaveUp({ ...cursor, offset }, TOO_OFTEN, 0);
   putCursor(context, { ...movedTo(cursor, leaseToExclusive), ...NO_ATTEMPT });
 }
 

@@ -8,6 +8,7 @@ import type { TrimCause } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { isOldestRouted } from '../../state/routing/routes.ts';
+import { GuardedMessages } from '../../state/skips/guarded.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
 import type { LeftBlocks } from '../../tables/block-index.ts';
@@ -20,6 +21,9 @@ import { noteExpired, noteRemoved } from '../routing/expiry.ts';
  * Most appends that one visit removes from a partition. The next call resumes at that partition.
  */
 const BLOCKS_PER_VISIT = 1024;
+
+/** Most guarded messages of one group that a visit looks at. */
+const OUTLIVED_PER_VISIT = 64;
 
 /** Work limits of one visit and of one call, in the cost bytes that `OpenBlocks` counts. */
 const COST_BYTES_PER_VISIT = 2 * 1024 * 1024;
@@ -64,7 +68,7 @@ function trimPartitions(context: PlanContext, budget: number): boolean {
       const isCold = state.blocks.isCold(row, 0);
       const cutoffs = isCold ? roundedCutoffsOf(queue, state.nowUs) : cutoffsOf(queue, state.nowUs);
       if (!isCold || 'isAll' in ruleOf(context, queue, row, cutoffs))
-        return trimPartition(context, queue, row, cutoffs);
+        return expirePartition(context, queue, row, cutoffs);
       cold.sweep.partitions.add(state.partitions.number.get(row));
       return true;
     },
@@ -96,7 +100,7 @@ function trimCold(context: PlanContext, isSpent: () => boolean): boolean {
       // The cost makes the leader take the next step soon.
       if (stored !== undefined && sweep.wait.mustWait(stored, prefetch))
         state.openBlocks.charge(COST_BYTES_PER_CALL);
-      if (isSpent() || !trimPartition(context, queue, row, cutoffs)) return false;
+      if (isSpent() || !expirePartition(context, queue, row, cutoffs)) return false;
     }
     sweep.take();
   }
@@ -106,6 +110,33 @@ function trimCold(context: PlanContext, isSpent: () => boolean): boolean {
 function prefetchEndOf({ anyUs, completedUs, completedTo }: Rule): PrefetchEnd {
   const offset = anyUs > 0 ? Infinity : completedTo + 1;
   return { offset, us: Math.max(anyUs, completedUs), payloadBytes: 0 };
+}
+
+/** Trims a partition up to its first guarded message. The jobs of those that are too old are told to end. */
+function expirePartition(
+  context: PlanContext,
+  queue: QueueState,
+  row: number,
+  cutoffs: Cutoffs,
+): boolean {
+  const { state } = context;
+  const guarded = state.feature(GuardedMessages);
+  if (queue.jobCount === 0 || guarded.isEmpty || state.blocks.tails.oldestUs(row) >= cutoffs.anyUs)
+    return trimPartition(context, queue, row, cutoffs);
+  let { anyUs } = cutoffs;
+  chargeWork(state, queue.groups.length * WORK.CURSOR_VISIT);
+  for (const group of queue.groups) {
+    let from = guarded.next({ group, row });
+    for (let left = OUTLIVED_PER_VISIT; from < Infinity && left > 0; left -= 1) {
+      const createdUs = state.blocks.createdUs(row, from);
+      state.openBlocks.charge(COLD_VISIT_COST_BYTES);
+      anyUs = Math.min(anyUs, createdUs);
+      if (createdUs >= cutoffs.anyUs || !context.hasRoom()) break;
+      context.jobs.moved(row, group, [{ cause: 'outlived', from, toExclusive: from + 1 }]);
+      from = guarded.next({ group, row }, from + 1);
+    }
+  }
+  return trimPartition(context, queue, row, { ...cutoffs, anyUs });
 }
 
 /** Removes the appends of a partition that the cutoffs allow. Returns false when some are left for the next call. */

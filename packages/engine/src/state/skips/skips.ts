@@ -169,7 +169,7 @@ export class Skips {
 }
 
 /** A name becomes a hash of 52 bits. Whoever can choose it could also name the group that it collides with. */
-function codeOf(audience: Audience): number {
+export function codeOf(audience: Audience): number {
   if (typeof audience !== 'string') return audience === undefined ? 0 : RESERVED - audience;
   let [low, high] = [0x81_1c_9d_c5, audience.length];
   for (let i = 0; i < audience.length; i += 1) {

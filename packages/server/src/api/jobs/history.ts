@@ -112,7 +112,7 @@ export async function writeHistories({
 /** Puts the result of each write at its position. */
 async function storeWrites(
   edge: Edge,
-  request: Write,
+  request: Write & { readonly part?: string },
   writes: ReadonlyMap<number, HistoryWrite>,
   results: (Result | undefined)[],
 ): Promise<void> {

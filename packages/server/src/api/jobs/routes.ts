@@ -114,6 +114,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
       ),
       parent: parameter.filter('Only the children of this job.'),
       retrying: parameter.flag('Only the open jobs with a failed attempt.'),
+      blocked: parameter.flag('Only the blocked jobs.'),
       after: parameter.mapped(parameter.filter('The `next` of the previous page.'), (sent) => {
         if (sent === undefined || /^\d{1,16}$/.test(sent))
           return Number(sent ?? Number.MAX_SAFE_INTEGER);

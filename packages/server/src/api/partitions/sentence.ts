@@ -27,7 +27,8 @@ const SENTENCES: Readonly<
     `A consumer holds a lease on ${messages(inFlight)}; nothing else is delivered until it acks or the lease expires at ${until}.`,
   backoff: (_, until) =>
     `A delivery failed or was given back, and the message waits until ${until} before it is delivered again.`,
-  children: () => 'A job waits for its children, and is delivered again when they have ended.',
+  children: () =>
+    'A job waits for its children, an event or a timer, or is blocked. Its status says which.',
   window: (_, until) =>
     `The queue's windowBuffer holds the messages until ${until}, or longer if more arrive.`,
   delayed: (_, until) => `The queue's delayedProcessing holds the next message until ${until}.`,

@@ -3,16 +3,19 @@
 import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
 import { putCursor } from '../../../messaging/groups/moves.ts';
 import { settleSkipped } from '../../../messaging/groups/skipping.ts';
+import { hasBooks } from '../../../migrations/job-books/index.ts';
 import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { raise } from '../lifecycle/raise.ts';
 import { groupsAt } from '../places.ts';
 import { withEntry } from '../history/append.ts';
-import { isCancelling, isDurable } from '../records/record.ts';
+import { MARK, withMark } from '../history/history.ts';
+import { isCancelling, isDurable, isPastUndoing } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { cancelChildren } from '../records/side-rows.ts';
 import type { CancelCause } from '../records/phase.ts';
 import { isInLease } from '../sweep.ts';
+import { endBackoff } from './backoffs.ts';
 import { unblockGroup, withholdJob } from './unblock.ts';
 
 /**
@@ -29,6 +32,7 @@ export function requestCancellation(
   const group = job.state === 'running' ? state.groups.get(job.runner) : undefined;
   const mayHaveBegun = job.step === 0 && group?.queue.base.options.durableSteps === true;
   const reachesCode = (isDurable(job) || mayHaveBegun) && job.phase !== 'acked';
+  if (isPastUndoing(job) && cause !== 'force') return job;
   if (!reachesCode || cause === 'force') {
     const cancelled = raise(context, job, { kind: 'cancelled', cause, error });
     withholdJob(context, cancelled);
@@ -38,13 +42,17 @@ export function requestCancellation(
   const code = cause === 'deadline' ? 'job_deadline' : 'job_cancelled';
   const history = withEntry(context, job, { kind: 'cancel', code });
   if (history.openChildren > 0) cancelChildren(context, job);
-  return raise(context, job, {
+  const isUnseen = job.phase === 'running' && hasBooks(state);
+  const told = raise(context, job, {
     kind: 'cancelRequested',
     cause,
     group: group?.name,
     // A worker that has not seen the cancellation must not store what it has decided before.
-    history: { ...history, written: history.length },
+    history: withMark({ ...history, written: history.length }, MARK.UNSEEN, isUnseen),
   });
+  for (const place of job.phase === 'queued' ? job.places : [])
+    for (const at of groupsAt(state, told, place)) endBackoff(context, at, place.offset);
+  return told;
 }
 
 /** Ends the leases that hold a cancelled job, so that its partition goes on without its worker. */

@@ -9,13 +9,13 @@ import { leasedUntilUs, passSkipped, settleSkipped } from '../../../messaging/gr
 import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
 import type { GroupAt } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import type { State } from '../../../state/state.ts';
-import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
-import { groupsAt, nextOffsetOf, placeAt, retainedRow } from '../places.ts';
+import { SIDE, lastNumber, numbersKey, placeIn } from '../records/keys.ts';
+import { groupsAt, jobAt, nextOffsetOf, placeAt, retainedRow } from '../places.ts';
 import { setSide } from '../records/side-rows.ts';
 import { admitProvisional, isProvisional, markProvisional } from './provisional-cursors.ts';
+import { isCancelling } from '../records/record.ts';
 import type { Job, JobPlace } from '../records/record.ts';
-import { delayedOffsetOf } from './retry-delays.ts';
+import { endBackoff, isInBackoffFor, unblockKey } from './backoffs.ts';
 import { Jobs } from '../records/state.ts';
 import { hasCancelledIn } from './skipped-places.ts';
 import { addTombstone, cancellationOf } from './tombstones.ts';
@@ -64,15 +64,6 @@ function settleInherited(
   else settleSkipped(context, at, offset);
 }
 
-function isInBackoffFor(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {
-  const retries = state.cursors.retries.get(cursorRow);
-  if (retries === undefined || retries.backoffUntilUs <= state.nowUs) return false;
-  const delayed = delayedOffsetOf(state, at);
-  if (delayed !== undefined) return delayed === offset;
-  const hasFailed = retries.failedToExclusive > 0 && retries.failedFrom === offset;
-  return hasFailed || (retries.soloExpiries > 0 && retries.soloOffset === offset);
-}
-
 /** Schedules {@link unblockGroup}. It moves no cursor, so it is safe in the middle of any command. */
 export function unblockLater(
   context: PlanContext,
@@ -81,12 +72,9 @@ export function unblockLater(
   dueUs = context.state.nowUs,
 ): void {
   const { state } = context;
-  const { group, row } = at;
-  if (!hasCancelledIn(state, placeAt(state, row, offset)) || !state.skips.isSkipped(at, offset))
+  if (!hasCancelledIn(state, placeAt(state, at.row, offset)) || !state.skips.isSkipped(at, offset))
     return;
-  const partition = state.partitions.number.get(row);
-  const key = sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partition, offset);
-  setSide(context, key, numbersKey(), dueUs);
+  setSide(context, unblockKey(state, at, offset), numbersKey(), dueUs);
 }
 
 /** Call it when a group has moved, or messages ahead of it were removed. */
@@ -108,7 +96,10 @@ export function stepUnblock(context: PlanContext, key: Uint8Array): void {
   const group = context.state.groups.get(lastNumber(key, 2));
   const [partition, offset] = [lastNumber(key, 1), lastNumber(key)];
   const row = group && retainedRow(context.state, { queue: group.queue.number, partition, offset });
-  if (row && context.admitsPartition(row)) unblockGroup(context, { group, row }, offset);
+  if (!row || !context.admitsPartition(row)) return;
+  const job = jobAt(context.state, { group, row }, offset);
+  if (job?.phase === 'queued' && isCancelling(job)) endBackoff(context, { group, row }, offset);
+  else unblockGroup(context, { group, row }, offset);
 }
 
 /** Call it when a job has become `cancelled`. */

@@ -3,25 +3,30 @@
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, JobReport } from '@queen-ts/protocol';
 import { leasedRange } from '../../../messaging/groups/moves.ts';
+import { stopAtHeld } from '../../../messaging/groups/skipping.ts';
 import type {
   AckReports,
   AckedBatch,
+  Barrier,
   CursorMove,
   GroupAt,
   HandoutVerdict,
+  MoveCursor,
   NamedBatch,
 } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { GuardedMessages } from '../../../state/skips/guarded.ts';
 import type { State } from '../../../state/state.ts';
 import { clearProvisional } from '../cancellation/provisional-cursors.ts';
 import { noteRetryDelay } from '../cancellation/retry-delays.ts';
+import { endBackoffLater } from '../cancellation/backoffs.ts';
 import { unblockGroup, unblockNextLater } from '../cancellation/unblock.ts';
+import { NOT_ITS_CODE, keepOpen, refusesSuccess } from '../history/guard.ts';
 import { amend, raise } from '../lifecycle/raise.ts';
 import type { Acked } from '../lifecycle/reports.ts';
 import { completeJob, lacksResult } from '../lifecycle/reports.ts';
 import { jobAt, placeAt } from '../places.ts';
 import { completePlainJob } from '../ranges/plain-jobs.ts';
-import type { Job } from '../records/record.ts';
 import { awaitsResult, isJobFor, isOpenState, isWithheld, leaseMark } from '../records/record.ts';
 import { fitError, fitProgress } from '../records/room.ts';
 import { Jobs } from '../records/state.ts';
@@ -38,7 +43,7 @@ type Report = JobReport | null | undefined;
 export function settleBatch<T extends CursorMove>(
   context: PlanContext,
   { cursorRow, command, marks }: AckedBatch,
-  move: (errors: AckReports['errors']) => T,
+  move: MoveCursor<T>,
 ): T {
   const { state } = context;
   const { cursors, partitions } = state;
@@ -54,10 +59,10 @@ export function settleBatch<T extends CursorMove>(
   const errors = publicErrors(state, at, command.errors, marks);
   // Failures come first, because a dead letter ends its job.
   marks.items.forEach((item, i) => {
-    if (!isCompleted(item) && heldTo > 0)
-      noteSignal(context, jobAt(state, at, marks.offsets[i]!), command, item);
+    if (!isCompleted(item) && heldTo > 0) noteSignal(context, at, marks.offsets[i]!, command, item);
   });
-  const result = move(errors);
+  const barrier = barrierOf(state, at, Math.max(from, heldFrom), { command, marks });
+  const result = move(errors, barrier);
   if (result.delayedOffset !== undefined && at.group.queue.jobCount > 0)
     noteRetryDelay(context, at, result.delayedOffset, cursors.backoffUntilUs(cursorRow));
   const next = cursors.next.get(cursorRow);
@@ -72,6 +77,7 @@ export function settleBatch<T extends CursorMove>(
     acker,
     resultDueUs,
   });
+  if (barrier?.isCompleted && barrier.offset === next) keepAt(context, at, next);
   clearProvisional(context, at);
   if (!cursors.hasLease(cursorRow)) {
     returnJobs(context, at, [Math.max(next, heldFrom), heldTo], true);
@@ -79,6 +85,37 @@ export function settleBatch<T extends CursorMove>(
   }
   if (hasCancelled(state, at.row)) unblockNextLater(context, at);
   return result;
+}
+
+/** The first guarded job that an ack could pass, without a failure or with a report that must not end it. */
+function barrierOf(
+  state: State,
+  at: GroupAt,
+  from: number,
+  { command, marks: { offsets, items } }: Omit<AckedBatch, 'cursorRow'>,
+): Barrier | undefined {
+  const guarded = state.feature(GuardedMessages);
+  let offset = guarded.next(at, from);
+  if (offset === Infinity) return undefined;
+  const named = Map.groupBy(items, (_, i) => offsets[i]!);
+  let [passedTo, completedTo] = [0, 0];
+  items.forEach((item, i) => {
+    const [status, end] = [command.statuses[item], offsets[i]! + 1];
+    if (status !== ACK_STATUS.RETRY) passedTo = Math.max(passedTo, end);
+    if (status === ACK_STATUS.COMPLETED) completedTo = Math.max(completedTo, end);
+  });
+  for (; offset < passedTo; offset = guarded.next(at, offset + 1)) {
+    const own = named.get(offset) ?? [];
+    if (own.some((item) => command.statuses[item] !== ACK_STATUS.COMPLETED)) continue;
+    if (refusesSuccess(jobAt(state, at, offset), command.reports?.[own[0] ?? -1]))
+      return { offset, isCompleted: offset < completedTo };
+  }
+  return undefined;
+}
+
+function keepAt(context: PlanContext, at: GroupAt, offset: number): void {
+  keepOpen(context, jobAt(context.state, at, offset)!, NOT_ITS_CODE);
+  stopAtHeld(context, at, offset);
 }
 
 /** See `JobHooks.completingLease`. */
@@ -116,8 +153,11 @@ export function settleHandout(
   const job = jobAt(state, at, offset);
   if (job?.state === 'completed') amend(context, job, { kind: 'settled' });
   if (isWithheld(job)) return { status: ACK_STATUS.COMPLETED, errors };
-  if (status !== ACK_STATUS.COMPLETED) noteSignal(context, job, command, item);
-  else if (isOpenState(job?.state)) completeJob(context, job!, report, acked);
+  if (status !== ACK_STATUS.COMPLETED) noteSignal(context, at, offset, command, item);
+  else if (refusesSuccess(job, report)) {
+    keepAt(context, at, offset);
+    return { status: undefined, errors };
+  } else if (isOpenState(job?.state)) completeJob(context, job!, report, acked);
   return { status, errors };
 }
 
@@ -138,7 +178,7 @@ export function followLateAck(
     const at = { group: state.queueOf(row)!.groupByName(command.group)!, row };
     if (placed?.phase === 'overtaken' && placed.runner === at.group.number)
       raise(context, placed, { kind: 'withdrawn' });
-    noteSignal(context, jobAt(state, at, offset!), command, item);
+    noteSignal(context, at, offset!, command, item);
     return (
       publicErrors(state, at, command.errors, { items: [item], offsets: [offset!] })?.[item] ??
       undefined
@@ -206,15 +246,18 @@ function completePlain(
 /** Stores the error and progress of an item that does not complete its job. */
 function noteSignal(
   context: PlanContext,
-  job: Job | undefined,
+  at: GroupAt,
+  offset: number,
   { statuses, errors, reports }: AckReports,
   item: number,
 ): void {
+  const job = jobAt(context.state, at, offset);
   if (job === undefined || !isOpenState(job.state)) return;
   const text = errors?.[item];
-  raise(context, job, {
+  const noted = raise(context, job, {
     kind: statuses[item] === ACK_STATUS.RETRY ? 'reported' : 'attemptFailed',
     error: text ? fitError(context, job, text) : job.error,
     progress: fitProgress(context, job, reports?.[item]?.progress),
   });
+  endBackoffLater(context, noted, at, offset);
 }

@@ -2,6 +2,7 @@
 
 import {
   BLOCK_FRAME,
+  BrokerError,
   jobIdIn,
   jobTransactionId,
   originalIdOf,
@@ -10,26 +11,54 @@ import {
 import { transactionIdOf } from '../../../messaging/dead-letters/record.ts';
 import { storedBlock } from '../../../messaging/pop/spans.ts';
 import { openBlock } from '../../../messaging/stored-blocks.ts';
-import type { AckReports, AckedBatch, GroupAt, GroupMessage } from '../../../state/job-hooks.ts';
+import type {
+  AckReports,
+  AckedBatch,
+  GroupAt,
+  GroupMessage,
+  MessageFate,
+} from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { Routes } from '../../../state/routing/routes.ts';
 import type { State } from '../../../state/state.ts';
+import { isAwaitedByCaller } from '../history/child-ends.ts';
+import { keepOpen, owesUndos } from '../history/guard.ts';
 import { amend, raise } from '../lifecycle/raise.ts';
 import { jobAt } from '../places.ts';
+import { withLoadedData } from '../records/data.ts';
 import type { Job } from '../records/record.ts';
 import { isWithheld } from '../records/record.ts';
 import { fitError } from '../records/room.ts';
-import { hasCipher, isSecretJob } from '../records/secrets.ts';
+import { hasCipher, isSecretJob, openJobError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
 
 const HIDDEN_ERROR = "The error is encrypted: see the job's record";
 const DROPPED_ERROR = 'The error is not stored: its job is encrypted, and has ended or moved';
 
-export function jobOfMessage(
-  state: State,
-  { partition, group, offset }: GroupMessage,
-): Job | undefined {
+function jobOfMessage(state: State, { partition, group, offset }: GroupMessage): Job | undefined {
   const at = { group: state.groups.get(group)!, row: state.partitions.numbers.get(partition) };
   return at.group.queue.jobCount === 0 ? undefined : jobAt(state, at, offset);
+}
+
+/** See `JobHooks.ending`. */
+export function fateOf(context: PlanContext, message: GroupMessage, text: string): MessageFate {
+  const { state } = context;
+  const job = jobOfMessage(state, message);
+  if (job === undefined) return undefined;
+  if (!owesUndos(job)) return isAwaitedByCaller(state.feature(Jobs), job) ? 'reported' : undefined;
+  keepOpen(context, job, text.includes(HIDDEN_ERROR) ? (secretErrorOf(state, job) ?? text) : text);
+  return 'kept';
+}
+
+/** Undefined if this node cannot decrypt it. */
+function secretErrorOf(state: State, job: Job): string | undefined {
+  const opener = state.feature(Routes).cipherOf?.(job.tenant).opener;
+  try {
+    return opener && openJobError(withLoadedData(state, job), opener)?.error;
+  } catch (error) {
+    if (error instanceof BrokerError) return undefined;
+    throw error;
+  }
 }
 
 /** See `JobHooks.gaveUp`. */

@@ -7,10 +7,11 @@ import type { State } from '../../../state/state.ts';
 import { clearProvisional, createCursorsLater } from '../cancellation/provisional-cursors.ts';
 import { hasCancelledIn } from '../cancellation/skipped-places.ts';
 import { unblockLater, unblockNextLater } from '../cancellation/unblock.ts';
+import { NOT_ITS_CODE, abortOutlived, keepOpen } from '../history/guard.ts';
 import { raise } from '../lifecycle/raise.ts';
 import { eachJobIn, placeAt } from '../places.ts';
 import { Jobs } from '../records/state.ts';
-import { sweepJobs } from '../sweep.ts';
+import { JOB_ENDS, sweepJobs } from '../sweep.ts';
 
 /** See `JobHooks.moved`. */
 export function followMove(
@@ -23,7 +24,13 @@ export function followMove(
   const queue = state.queueOf(row)!;
   for (const { cause, from, toExclusive } of ranges) {
     if (cause === 'handedOut') continue;
-    if (cause === 'released' || cause === 'timedOut' || cause === 'handedBack')
+    if (cause === 'outlived' || cause === 'autoAcked')
+      eachJobIn(state, { group: group!, row }, [from, toExclusive], (job) =>
+        cause === 'outlived'
+          ? abortOutlived(context, job, JOB_ENDS.expired[1])
+          : keepOpen(context, job, NOT_ITS_CODE),
+      );
+    else if (cause === 'released' || cause === 'timedOut' || cause === 'handedBack')
       returnJobs(context, { group: group!, row }, [from, toExclusive], cause !== 'timedOut');
     else
       sweepJobs(context, queue.tenant, {

@@ -14,6 +14,8 @@ import type {
   JobHooks,
   JobMarks,
   JobReplay,
+  MessageFate,
+  MoveCursor,
   MovedRange,
   NamedBatch,
   OnCopied,
@@ -22,16 +24,16 @@ import type {
 } from '../../../state/job-hooks.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../../state/queue-state.ts';
+import { GuardedMessages } from '../../../state/skips/guarded.ts';
 import type { State } from '../../../state/state.ts';
 import { dropProvisionalCursor, isProvisional } from '../cancellation/provisional-cursors.ts';
 import { delayedOffsetOf } from '../cancellation/retry-delays.ts';
-import { isAwaitedByCaller } from '../history/child-ends.ts';
 import { fittingEnd, placeAt, unsteppedEnd } from '../places.ts';
 import { Jobs } from '../records/state.ts';
 import { moveWaiting } from '../suspension/move-waiting.ts';
 import { completeLease, followLateAck, settleBatch, settleHandout } from './acks.ts';
 import { marksOf, startJobs } from './deliveries.ts';
-import { failJob, jobOfMessage } from './failures.ts';
+import { failJob, fateOf } from './failures.ts';
 import { followMove, followQueueChange } from './moves.ts';
 import { refuseReports } from './refuse-reports.ts';
 import { prepareReplay } from './replays.ts';
@@ -69,6 +71,7 @@ export class JobTracker implements JobHooks {
       !isProvisional(state, at) &&
       !state.feature(BatchLimits).has(at) &&
       !state.skips.hasHeld(at.row) &&
+      state.feature(GuardedMessages).next(at) === Infinity &&
       // The completion of such a job may cancel it.
       (cancellingCount === 0 || !places.steppedFrom(placeAt(state, at.row, 0)))
     );
@@ -84,7 +87,7 @@ export class JobTracker implements JobHooks {
     return refuseReports(this.#context, commands);
   }
 
-  settling<T extends CursorMove>(batch: AckedBatch, move: (errors: AckReports['errors']) => T): T {
+  settling<T extends CursorMove>(batch: AckedBatch, move: MoveCursor<T>): T {
     return settleBatch(this.#context, batch, move);
   }
 
@@ -100,9 +103,8 @@ export class JobTracker implements JobHooks {
     return followLateAck(this.#context, command, item, offset);
   }
 
-  reportsFailure(message: GroupMessage): boolean {
-    const job = jobOfMessage(this.#state, message);
-    return job !== undefined && isAwaitedByCaller(this.#state.feature(Jobs), job);
+  ending(message: GroupMessage, error: string): MessageFate {
+    return fateOf(this.#context, message, error);
   }
 
   gaveUp(message: GroupMessage, error: string, letter: number): void {

@@ -39,6 +39,8 @@ export type JobEvent = Events<{
   suspended: Written & { acker: number | undefined; error?: Data };
   /** The history has a new entry of the broker: an event, a timer, or the end of a child. */
   notified: { history: History };
+  /** The history has an `abort` of the broker. */
+  aborted: { history: History };
   /** The history has a cancellation, so the job's next completion cancels it. */
   cancelRequested: { history: History; group: string | undefined; cause: CancelCause };
   /** The job's ack has announced a result. */
@@ -93,6 +95,6 @@ export type Amendment = Events<{
   dropped: unknown;
   /** The job waits for this many jobs now. */
   relinked: { blockers: number };
-  /** A finished job's history has the end of a child. */
+  /** A finished job's history has the end of a child, or an open one's other books. */
   recorded: { history: History };
 }>;

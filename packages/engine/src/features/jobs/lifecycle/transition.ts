@@ -47,6 +47,7 @@ const SOURCES: Readonly<Record<JobEvent['kind'], readonly Source[]>> = {
   stepped: ['queued', 'running'],
   suspended: ['queued', 'running'],
   notified: OPEN,
+  aborted: ['queued', 'suspended'],
   cancelRequested: OPEN,
   acked: [...DELIVERED, 'overtaken', 'acked'],
   overtaken: DELIVERED,
@@ -130,6 +131,7 @@ function change(job: JobDraft, event: JobEvent, nowUs: number): void {
     case 'suspended':
     case 'cancelRequested':
     case 'notified':
+    case 'aborted':
       return append(job, event);
     case 'acked':
       job.acker = event.acker;
@@ -158,10 +160,11 @@ type EventOf<Kind> = Extract<JobEvent, { kind: Kind }>;
 
 function append(
   job: JobDraft,
-  event: EventOf<'stepped' | 'suspended' | 'cancelRequested' | 'notified'>,
+  event: EventOf<'stepped' | 'suspended' | 'cancelRequested' | 'notified' | 'aborted'>,
 ): void {
   job.history = event.history;
-  if (event.kind !== 'notified') makeDurable(job, event.group);
+  if ('group' in event) makeDurable(job, event.group);
+  if (event.kind === 'aborted') job.flags |= JOB_FLAG.COMPENSATED;
   if (event.kind === 'cancelRequested') job.flags = flagsWithCause(job.flags, event.cause);
   if ('isCompensated' in event)
     job.flags = withFlag(job.flags, JOB_FLAG.COMPENSATED, event.isCompensated);

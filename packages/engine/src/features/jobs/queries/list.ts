@@ -6,6 +6,7 @@ import type { JobState } from '@queen-ts/protocol';
 import type { EngineView, Read } from '../../../state/view.ts';
 import type { SortedRows } from '../../../tables/sorted-rows.ts';
 import { BEYOND } from '../records/keys.ts';
+import type { JobTally } from '../records/lists.ts';
 import { isInPartitions, isOpenState } from '../records/record.ts';
 import type { Job, JobPartitions } from '../records/record.ts';
 import { eachArchived, newestArchived } from './archived.ts';
@@ -15,6 +16,7 @@ import {
   JOB_PAGE_BYTES,
   JOB_READ_UNITS,
   jobLists,
+  jobTallies,
   readJobSummary,
   requireJob,
   viewOfJob,
@@ -34,6 +36,7 @@ export interface JobFilter extends JobPartitions {
   readonly parent?: string | undefined;
   /** Only the open jobs with a failed attempt. */
   readonly retrying?: boolean | undefined;
+  readonly blocked?: boolean | undefined;
   readonly limit: number;
   /** Only jobs with a lower serial. */
   readonly before: number;
@@ -92,6 +95,19 @@ function* stateRuns(view: EngineView, queue: string | undefined, state?: JobStat
   );
 }
 
+function* blockedRuns(view: EngineView, queue: string | undefined): Read<Run[]> {
+  const { tenant, grants } = view.scope;
+  const { tenants, blocked } = view.state.feature(Jobs).lists;
+  const runOf = ({ list }: JobTally): Run => ({ index: blocked, prefix: [list], head: Infinity });
+  if (queue !== undefined) return (yield* jobTallies(view, queue)).map(runOf);
+  const runs: Run[] = [];
+  for (const [name, tally] of tenants.get(tenant)?.queues ?? []) {
+    if (tally.blockedCount > 0 && isGranted(grants, name)) runs.push(runOf(tally));
+    if (view.spend(1)) yield;
+  }
+  return runs;
+}
+
 /** Like `readJobSummary`, for some partitions. It reads each job of a partition, or for a prefix each job of the queue. */
 export function* countJobsIn(
   view: EngineView,
@@ -139,7 +155,8 @@ export function* readJobPage(
   const parent = filter.parent === undefined ? undefined : requireJob(view, filter.parent).serial;
   // Memory comes first, because jobs move from there to the archive meanwhile.
   const parts = [yield* newestInMemory(view, filter, parent)];
-  if (!filter.retrying) parts.push(yield* newestArchived(view, { ...filter, parent }, limit + 1));
+  if (!filter.retrying && !filter.blocked)
+    parts.push(yield* newestArchived(view, { ...filter, parent }, limit + 1));
   const floor = Math.max(...parts.map((it) => it.floor));
   const found = new Map(parts.flatMap((it) => it.jobs).map((it) => [it.serial, it.id]));
   const page: JobView[] = [];
@@ -162,7 +179,7 @@ export function* readJobPage(
 function* newestInMemory(view: EngineView, filter: JobFilter, parent?: number): Read<Newest> {
   const { queue, state, partition, limit } = filter;
   const jobs = view.state.feature(Jobs);
-  const byState = yield* stateRuns(view, queue, state);
+  const byState = yield* filter.blocked ? blockedRuns(view, queue) : stateRuns(view, queue, state);
   let byEntity: Run[] | undefined;
   if (parent !== undefined)
     byEntity = [{ index: jobs.lists.byParent, prefix: [parent], head: Infinity }];

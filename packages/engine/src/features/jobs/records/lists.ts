@@ -28,7 +28,6 @@ export interface JobTally {
   /** By position in `JOB_STATES`, archived ones included. */
   readonly counts: number[];
   total: number;
-  blockedCount: number;
 }
 
 /** The jobs of a queue's name. */
@@ -37,6 +36,7 @@ export interface QueueJobs extends JobTally, Owner {
   /** About what its records, held messages, lists of dependencies and pages take in memory. */
   bytes: number;
   archivedCount: number;
+  blockedCount: number;
   /** Only for a queue with `keepFinishedJobs`, once this node has led. */
   finished: FinishedJobs | undefined;
   /** How many more jobs must end before the leader's next pass fills a page, and the earliest time of that pass. */
@@ -184,7 +184,6 @@ export class JobLists {
     if (blocked !== 0) {
       this.blocked.toggle([own.list, serial], blocked);
       own.blockedCount += blocked;
-      own.all.blockedCount += blocked;
     }
     const from = old?.state;
     const to = job?.state;
@@ -245,7 +244,14 @@ export class JobLists {
 
   #addQueue({ tenant, queue }: Owner): QueueJobs {
     const all = this.tenants.get(tenant) ?? this.#addTenant(tenant);
-    const unused = { bytes: 0, archivedCount: 0, finished: undefined, endsToPass: 1, passUs: 0 };
+    const unused = {
+      bytes: 0,
+      archivedCount: 0,
+      blockedCount: 0,
+      finished: undefined,
+      endsToPass: 1,
+      passUs: 0,
+    };
     const own = { ...this.#newTally(), tenant, queue, all, ...unused };
     all.queues.set(queue, own);
     if (this.#state.tenants.queuesOf(tenant).get(queue)?.options.keepFinishedJobs)
@@ -255,7 +261,7 @@ export class JobLists {
 
   #newTally(): JobTally {
     this.#nextList += 1;
-    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0, blockedCount: 0 };
+    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
   }
 }
 

@@ -1,5 +1,6 @@
 // Finds jobs by the places of their messages, without reading a message. All of it is derived from the records.
 
+import { GuardedMessages } from '../../../state/skips/guarded.ts';
 import { StateBudget } from '../../../state/state-budget.ts';
 import type { State } from '../../../state/state.ts';
 import { SortedRows } from '../../../tables/sorted-rows.ts';
@@ -8,6 +9,7 @@ import { addTo } from '../../../tables/sums.ts';
 import {
   JOB_FLAG,
   hasFlag,
+  isGuarded,
   isOpenState,
   isPending,
   isSuspended,
@@ -104,6 +106,7 @@ export class PlaceIndex {
     const isAlike =
       isSuspended(old) === isSuspended(job) &&
       isStepped(old) === isStepped(job) &&
+      isGuarded(old) === isGuarded(job) &&
       old?.group === job?.group;
     const kept = isAlike ? sharedPlaces(before, after) : 0;
     for (let i = kept; i < before.length; i += 1) this.#placeActive(old!, before[i]!, -1);
@@ -139,6 +142,8 @@ export class PlaceIndex {
   #placeActive(job: Job, { queue, partition, offset }: JobPlace, change: number): void {
     this.#active.toggle([queue, partition, offset, job.serial], change);
     if (isSuspended(job)) this.#state.skips.hold(partition, offset, job.group!, change);
+    if (isGuarded(job))
+      this.#state.feature(GuardedMessages).toggle(partition, offset, job.group!, change);
     if (isStepped(job)) this.#stepped.toggle([partition, offset, job.serial], change);
     if (isStepped(job) && hasFlag(job, JOB_FLAG.DURABLE)) addTo(this.durable, queue, change);
     if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealed, queue, change);

@@ -279,7 +279,12 @@ export function isBlocked(job: Job | undefined): boolean {
 /** When its deadline cancels it, or Infinity. */
 export function overdueUs(job: Job): number {
   const isLimited = job.endByUs > 0 && isOpenState(job.state);
-  return isLimited && !isCancelling(job) ? job.endByUs : Infinity;
+  return isLimited && !isCancelling(job) && !isPastUndoing(job) ? job.endByUs : Infinity;
+}
+
+/** Whether its ack has announced a result, so that a cancellation would skip its undos. */
+export function isPastUndoing(job: Job): boolean {
+  return job.phase === 'acked' && isGuarded(job);
 }
 
 /** Whether its group must stop at its message. */
