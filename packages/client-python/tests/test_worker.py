@@ -35,9 +35,23 @@ def test_retries_keep_the_idempotency_key(queen, broker, name):
         error = failure(job := queen.submit(name))
     assert (error.code, str(error)[:10], error.body["progress"]) == ("job_failed", "KeyError: ", {"attempt": 3})
     assert seen == [(job.id, 1), (job.id, 2), (job.id, 3)]
-    options = {"preset": "jobs", "leaseTime": 30, "jobDeadlineSeconds": 3600, "jobKeepSeconds": 172800}
+    options = {"preset": "jobs", "leaseTime": 30}
     assert options.items() <= broker.api("GET", f"/resources/queues/{name}")["options"].items()
-    assert broker.api("GET", f"/consumer-groups/tasks/queues/{name}/mode")["mode"] == "pop"
+    group = broker.api("GET", f"/consumer-groups/tasks/queues/{name}/mode")
+    assert group["mode"] == "pop"
+    assert {"retryLimit": 2, "jobDeadlineSeconds": 3600, "jobKeepSeconds": 172800}.items() <= group["task"].items()
+
+
+def test_a_debounced_task_needs_a_key_from_another_program(queen, broker, name):
+    queen.task(name, debounce={"key": lambda it: it[0], "wait": "1h", "at_most": "2h"})(lambda it: it)
+    first = queen.submit(name, ["a", 1])
+    with working(queen), Queen(broker.url) as other:
+        path = f"/consumer-groups/tasks/queues/{name}/mode"
+        eventually(lambda: not broker.api("GET", path)["task"]["provisional"])
+        with pytest.raises(QueenError, match="is debounced"):
+            other.submit(name, ["a", 2])
+        assert other.submit(name, ["a", 3], key="a").id == queen.submit(name, ["a", 4]).id == first.id
+        assert other.submit(name, ["b", 1], key="b").status()["state"] == "waiting"
 
 
 def test_a_scheduled_job_has_the_brokers_key(queen, broker, name):

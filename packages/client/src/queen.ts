@@ -273,7 +273,7 @@ export class Queen implements AsyncDisposable {
   }
 
   /**
-   * Starts a worker for tasks. It gives their queues the options of the definitions.
+   * Starts a worker for tasks. It stores their definitions in the broker.
    *
    * @example
    * await using worker = queen.work([charge, fulfil], { concurrency: 50 });

@@ -35,6 +35,7 @@ import { POSITIONS } from './messaging/positions/feature.ts';
 import { DIRECT_MESSAGES } from './messaging/push/direct-messages.ts';
 import { KEPT_OFFSETS } from './messaging/push/kept-offsets.ts';
 import { ROUTING } from './messaging/routing/feature.ts';
+import { TASKS } from './messaging/tasks/feature.ts';
 import { COMPACTION } from './messaging/topic-cleanup/feature.ts';
 import type { EngineFeature } from './state/feature.ts';
 
@@ -77,4 +78,5 @@ export const FEATURES: readonly EngineFeature[] = [
   PRIORITIES,
   SERVED_WITH,
   OVERTAKEN,
+  TASKS,
 ];

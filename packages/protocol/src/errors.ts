@@ -67,6 +67,7 @@ export const ERRORS = {
   job_not_held: { status: 409, retryable: false, outcome: 'notApplied' },
   job_ended: { status: 409, retryable: false, outcome: 'notApplied' },
   job_not_retryable: { status: 409, retryable: false, outcome: 'notApplied' },
+  task_conflict: { status: 409, retryable: false, outcome: 'notApplied' },
   has_readers: { status: 409, retryable: false, outcome: 'notApplied' },
   has_copies: { status: 409, retryable: false, outcome: 'notApplied' },
   key_ambiguous: { status: 409, retryable: false, outcome: 'notApplied' },

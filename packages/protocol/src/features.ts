@@ -21,6 +21,7 @@ import { SERVED_WITH } from './features/served-with/feature.ts';
 import { SITE } from './features/site/feature.ts';
 import { STREAMS } from './features/streams/feature.ts';
 import { SWITCHES } from './features/switches/feature.ts';
+import { TASKS } from './features/tasks/feature.ts';
 import { TIMERS } from './features/timers/feature.ts';
 import { TRACES } from './features/traces/feature.ts';
 import { DEAD_LETTERS } from './messaging/dead-letters/feature.ts';
@@ -64,4 +65,5 @@ export const FEATURES = [
   POOLS,
   SERVED_WITH,
   OVERTAKEN,
+  TASKS,
 ] as const satisfies readonly ProtocolFeature[];

@@ -209,7 +209,7 @@ export { newSettleOutcome } from './entry/outcomes/receipt-outcome.ts';
 export { singleEffects, type SingleEffect } from './entry/single-effects.ts';
 export { BrokerError, ERRORS, type ErrorCode } from './errors.ts';
 export { Calendar, type ClockStep } from './features/clock/calendar.ts';
-export { capabilitiesAt } from './features/cluster-version/capabilities.ts';
+export { capabilitiesAt, versionOfCapability } from './features/cluster-version/capabilities.ts';
 export { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from './features/cluster-version/feature.ts';
 export { raisedVersionOf } from './features/cluster-version/raised-version.ts';
 export {
@@ -237,6 +237,7 @@ export {
 } from './features/ephemeral/responses.ts';
 export type { EntityCounts } from './features/erasure/feature.ts';
 export { FEATURE_KINDS } from './features/feature-records.ts';
+export { TASK_OPTION_NAMES, taskOptionsOf, type TaskDefinition } from './features/tasks/feature.ts';
 export type { Priority } from './features/feature.ts';
 export {
   isJobId,

@@ -153,8 +153,6 @@ test.for([
   if (content.includes('another')) await s.pop('consumerGroup=audit&autoAck=true', 't');
   for (const _ of ['first start', 'second start'])
     await s.send('PUT', '/task-queues/t', { ordered: false });
-  expect((await s.get('/resources/queues/t')).options).toMatchObject({
-    preset: 'jobs',
-    retentionEnabled: isOn,
-  });
+  const { preset, retentionEnabled } = (await s.get('/resources/queues/t')).options;
+  expect([preset, retentionEnabled]).toEqual([isOn ? 'jobs' : undefined, isOn]);
 });

@@ -10,7 +10,14 @@ import {
   setModeCommand,
   settleCommand,
 } from '@queen-ts/engine/testing';
-import { Findings, parseEvent, parseWrites, SEALING, stepAt } from '@queen-ts/protocol';
+import {
+  Findings,
+  parseEvent,
+  parseWrites,
+  SEALING,
+  stepAt,
+  taskOptionsOf,
+} from '@queen-ts/protocol';
 import type { Command, HistoryWritten, Id128, Outcome } from '@queen-ts/protocol';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
 import { configureCommand } from '../mixed/operators.ts';
@@ -48,6 +55,8 @@ export const FLOW_EVENTS = [
   'flowOtherEpochStopped',
   'flowIdTaken',
   'flowPoolKeyKept',
+  'flowUnplacedRefused',
+  'flowOrderedInPopMode',
 ] as const;
 
 const submit = (command: Command): Script<Outcome | undefined> => submitAs(command, ACCESS);
@@ -84,6 +93,7 @@ export class FlowWorkload implements Workload {
   #keepsRecords = true;
   #childrenHaveDeadline = false;
   #hasPool = false;
+  #isOrderedTask = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -113,6 +123,7 @@ export class FlowWorkload implements Workload {
       [() => this.#retry(), 2],
       [() => this.#erase(flow), 0.2],
       [() => this.#takeId(flow), 0.5],
+      [() => this.#submitUnplaced(), this.#isOrderedTask ? 0.3 : 0],
       [() => this.#history(flow, dice.pick(['node', 'leader'] as const)), 1],
     ])();
   }
@@ -158,7 +169,44 @@ export class FlowWorkload implements Workload {
         definition: { key: '{key}', groups, perKey, total },
       });
     for (const command of commands) while ((yield* submit(command)) === undefined);
+    if (dice.chance(0.4)) yield* this.#define(deadlines[0]!);
     this.#phase = 'begun';
+  }
+
+  /** Makes the flows an ordered task. Its group may still be in pop mode, as after a deploy. */
+  *#define(jobDeadlineSeconds: number): Script {
+    const { dice } = this.#scene;
+    const queue = QUEUES[0]!;
+    const options = taskOptionsOf({
+      retryLimit: 1000,
+      backoffMs: [0],
+      durableSteps: dice.chance(0.7),
+      jobDeadlineSeconds,
+      jobKeepSeconds: Number(!this.#keepsRecords),
+    });
+    const definition = { ordered: true, checksResults: false, options };
+    const secrets = { queueId: this.#scene.mint(), secret: new Uint8Array(32) };
+    const command = {
+      kind: 'setTask',
+      queue,
+      definition,
+      by: 'startingWorker',
+      ...secrets,
+    } as const;
+    let outcome: Outcome | undefined;
+    while ((outcome = yield* submit(command)) === undefined);
+    this.#isOrderedTask = outcome.kind === 'setTask';
+    if (!this.#isOrderedTask || dice.chance(0.3)) return;
+    const pop = { queue, group: GROUP, options: { backoffMs: [0], maxDeliveries: 0 } };
+    while ((yield* submit(setModeCommand(pop))) === undefined);
+  }
+
+  /** A caller that does not know the task names no partition. */
+  *#submitUnplaced(): Script {
+    const outcome = yield* submit(jobsCommand([{ queue: QUEUES[0] }], this.#scene.mint()));
+    if (outcome?.kind !== 'jobs') return;
+    if (outcome.refused.length > 0) this.#host.count('flowUnplacedRefused');
+    else this.#host.violate(WAITS, 'an ordered task has taken a job without a partition');
   }
 
   #flowOf(id: string): Flow {
@@ -274,7 +322,9 @@ export class FlowWorkload implements Workload {
       if ((yield* this.#write(former, flow.entries.length, { entries })) === 'job_not_held')
         this.#host.count('flowZombieStopped');
     }
-    if (receipt === undefined) yield* this.#checkOrder(partition, offset, flow);
+    const isOfOrderedTask = this.#isOrderedTask && queue === QUEUES[0];
+    if (receipt !== undefined && isOfOrderedTask) this.#host.count('flowOrderedInPopMode');
+    if (receipt === undefined || isOfOrderedTask) yield* this.#checkOrder(partition, offset, flow);
     return delivery;
   }
 

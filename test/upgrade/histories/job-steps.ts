@@ -3,6 +3,7 @@
 import { ackCommand, jobsCommand } from '@queen-ts/engine/testing';
 import type { EngineDriver } from '@queen-ts/engine/testing';
 import { DEFAULT_TENANT, jobIdIn } from '@queen-ts/protocol';
+import { taskOptionsOf } from '@queen-ts/protocol';
 import { plan } from './feature-steps.ts';
 
 export function fillJobs(driver: EngineDriver): void {
@@ -196,4 +197,20 @@ export function fillRanges(driver: EngineDriver): void {
       writes: [{ id: jobIdIn(id), leaseId, from, entries, suspends: false }],
     });
   }
+}
+
+/** Leaves a definition of each kind, and one whose queue is deleted. */
+export function fillTasks(driver: EngineDriver): void {
+  const options = taskOptionsOf({ retryLimit: 2, jobDeadlineSeconds: 60, durableSteps: true });
+  for (const [queue, by, more] of [
+    ['task.ordered', 'startingWorker', { ordered: true, checksResults: true }],
+    ['task.debounced', 'startingWorker', { debounce: { waitMs: 1000, atMostMs: 5000 } }],
+    ['task.submitted', 'submitter', {}],
+    ['task.deleted', 'startingWorker', {}],
+  ] as const) {
+    const definition = { ordered: false, checksResults: false, options, ...more };
+    const secrets = { queueId: driver.mintId(), secret: new Uint8Array(32) };
+    plan(driver, { kind: 'setTask', queue, definition, by, ...secrets });
+  }
+  driver.deleteQueue('task.deleted');
 }

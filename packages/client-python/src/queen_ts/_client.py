@@ -40,6 +40,17 @@ class _Session:
             work.result()
 
 
+def _debounce(given: dict[str, Any]) -> tuple[dict[str, int], Callable[[Any], str | int]]:
+    is_known = isinstance(given, dict) and {"key", "wait"} <= given.keys() <= {"key", "wait", "at_most"}
+    if not is_known or not callable(given["key"]):
+        raise TypeError('debounce must be like {"key": lambda input: …, "wait": "2s", "at_most": "1m"}')
+    wait = seconds("the wait of debounce", given["wait"], 0.001)
+    waiting = {"waitMs": math.ceil(wait * 1000)}
+    if given.get("at_most") is not None:
+        waiting["atMostMs"] = math.ceil(seconds("at_most of debounce", given["at_most"], wait) * 1000)
+    return waiting, given["key"]
+
+
 class Tasks:
     """The settings and the tasks of a client. It connects at its first call."""
 
@@ -84,6 +95,7 @@ class Tasks:
         keep: Duration | None = None,
         partition: Callable[[Any], str | int] | None = None,
         ordered: bool | None = None,
+        debounce: dict[str, Any] | None = None,
     ) -> Callable[[F], F]:
         """Registers a function as a task, and leaves it as it is."""
         if not isinstance(name, str) or not name:
@@ -99,9 +111,11 @@ class Tasks:
             "jobKeepSeconds": None if keep is None else math.ceil(seconds("keep", keep, 0.001)),
         }
         limit = None if timeout is None else seconds("timeout", timeout, 0.001, 7)
+        waiting, key_of = (None, None) if debounce is None else _debounce(debounce)
+        is_ordered = partition is not None if ordered is None else ordered
 
         def register(run: F) -> F:
-            task = Task(name, run, options, limit, partition, partition is not None if ordered is None else ordered)
+            task = Task(name, run, options, limit, partition, is_ordered, waiting, key_of)
             known = self._tasks.get(name)
             if known and _origin(known.run) != _origin(run):  # a notebook may run a cell again
                 raise ValueError(f"two functions are registered as the task {name!r}")
@@ -137,6 +151,7 @@ class AsyncQueen(Tasks):
         id: str | int | None = None,
         partition: str | int | None = None,
         delay: Duration | None = None,
+        key: str | int | None = None,
     ) -> AsyncJob:
         """Returns when the job is stored. A repeat with its `id` returns that job."""
         known, payload = self._tasks.get(task := identifier("task", task)), plain(input, "input")
@@ -146,11 +161,21 @@ class AsyncQueen(Tasks):
             raise ValueError(str(error)) from None
         if known and known.partition and partition is None:
             partition = identifier("the task's partition", known.partition(parsed))
-        optional = {
+        if known and known.is_ordered and partition is None:
+            partition = "Default"
+        if known and known.debounce_key:
+            if key is not None or delay is not None:
+                raise ValueError(f"the task {task!r} has debounce, so its jobs take no key or delay")
+            key = identifier("the task's debounce key", known.debounce_key(parsed))
+        optional: dict[str, Any] = {
+            "key": None if key is None else identifier("key", key),
+            "deadlineSeconds": known.options["jobDeadlineSeconds"] if known else None,
             "partition": None if partition is None else identifier("partition", partition),
             "delayMs": None if delay is None else math.ceil(seconds("delay", delay) * 1000),
             "headers": trace_headers() or None,
         }
+        if known and (waiting := known.debounce):
+            optional |= {"followUp": True, "delayMs": waiting["waitMs"], "maxDelayMs": waiting.get("atMostMs")}
         job_id = uuid.uuid4().hex if id is None else _job_id(id)
         job = {"queue": task, "group": GROUP, "id": job_id, "payload": payload}
         job |= {name: value for name, value in optional.items() if value is not None}

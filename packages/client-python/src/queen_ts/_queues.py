@@ -1,4 +1,4 @@
-"""Tells the broker what a task asks of its queue."""
+"""Tells the broker the definition of a task."""
 
 import asyncio
 import math
@@ -24,7 +24,7 @@ async def declare(http: Http, queue: str, until: float = 0, **body: Any) -> Any:
 
 
 class Keeper:
-    """Keeps the queue of a worker's task as its definition asks. After a deletion, a pop creates it without options."""
+    """Keeps the definition of a worker's task in the broker, which forgets that of a deleted queue otherwise."""
 
     def __init__(self, http: Http, task: Task) -> None:
         self._http, self._task = http, task
@@ -39,19 +39,15 @@ class Keeper:
             log.warning("this worker may not configure the queue %r, so its options and mode apply", self._task.name)
         return int(self._found.get("leaseTime") or 30)
 
-    async def check(self) -> None:
-        with suppress(QueenError):
-            if self._found:
-                await self._declare(0)
-
     async def _keep(self) -> None:
         while True:
             await asyncio.sleep(_CHECK_SECONDS)
-            await self.check()
+            with suppress(QueenError):
+                await self._declare(0)
 
     async def _declare(self, until: float) -> None:
         task, known = self._task, self._found
-        body = {"ordered": task.is_ordered, "options": {**task.options, "durableSteps": False}}
+        body = {"ordered": task.is_ordered, "debounce": task.debounce, "options": {**task.options, "durableSteps": False}}
         body |= {"queueId": known["queueId"], "retryMode": not known["isSettled"]} if known else {}
         self._found = await declare(self._http, task.name, until, **body) or known
         if self._found.get("problem", known.get("problem")) != known.get("problem"):

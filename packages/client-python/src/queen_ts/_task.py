@@ -56,10 +56,12 @@ class Task:
     name: str
     run: Callable[..., Any]
     options: dict[str, Any]
-    """For its queue. None restores the default."""
+    """For the broker. None stands for the default."""
     timeout: float | None
     partition: Callable[[Any], str | int] | None
     is_ordered: bool
+    debounce: dict[str, int] | None
+    debounce_key: Callable[[Any], str | int] | None
 
     @cached_property
     def parameters(self) -> list[inspect.Parameter]:

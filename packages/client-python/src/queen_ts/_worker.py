@@ -272,8 +272,6 @@ class Worker:
             return await self._ack(message, {"status": "retry", "delayMs": delay_ms}, progress=progress)
         log.error("the job %s of %r has failed", context.id, task.name, exc_info=outcome)
         status = "dlq" if isinstance(outcome, NonRetryableError) else "failed"
-        if status == "failed":  # the options of the queue decide about the retry
-            await self._keepers[task.name].check()
         return await self._ack(message, {"status": status, "error": describe(outcome)}, progress=progress)
 
     async def _pause(self, task: Task, partition: str, pause: dict[str, Any]) -> None:

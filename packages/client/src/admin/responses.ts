@@ -1184,6 +1184,20 @@ export interface ModeState {
   };
   /** The `maxUnsettled` that is in force, or null. `options` has a number even if none was set. */
   readonly unsettledLimit?: number | null;
+  /** For the group `tasks`: the stored definition of its task. */
+  readonly task?: {
+    readonly ordered: boolean;
+    readonly debounce?: { readonly waitMs: number; readonly atMostMs?: number };
+    readonly checksResults: boolean;
+    readonly retryLimit: number;
+    readonly backoffMs?: number[];
+    readonly backoffJitterPercent?: number;
+    readonly jobDeadlineSeconds?: number;
+    readonly jobKeepSeconds?: number;
+    readonly durableSteps?: boolean;
+    /** A submitter has stored it, and no worker yet. */
+    readonly provisional: boolean;
+  };
 }
 
 /** A timer that has neither fired nor been cancelled. */
@@ -2811,6 +2825,8 @@ type TaskQueue = {
   leaseTime: number;
   /** False while jobs in flight keep the group from its mode. */
   isSettled: boolean;
+  /** As stored, if the queue was left as it is. */
+  checksResults?: boolean;
   /** Why the group does not have its mode. */
   problem?: string;
 };
@@ -4089,6 +4105,11 @@ type ModeBody = {
 
 type TaskQueueBody = {
   readonly ordered: boolean;
+  /** Each job then needs a `key`, and waits this long for a newer one with that key. */
+  readonly debounce?:
+    { readonly waitMs: number; readonly atMostMs?: number | null | undefined } | null | undefined;
+  /** The worker stores what a schema has made of the result. Default: `durableSteps`. */
+  readonly checksResults?: boolean | null | undefined;
   readonly options?:
     | {
         /** Failures of one message that are redelivered. The next one creates a dead letter. Default 3. */
@@ -4117,7 +4138,7 @@ type TaskQueueBody = {
     | undefined;
   /** Leaves a queue that exists as it is. */
   readonly ifMissing?: boolean | null | undefined;
-  /** Leaves the queue as it is if it still has this id. */
+  /** From a worker that runs: leaves a stored definition as it is. */
   readonly queueId?: string | null | undefined;
   /** Sets the mode of a queue that is left as it is. */
   readonly retryMode?: boolean | null | undefined;
@@ -4924,6 +4945,10 @@ type JobSubmission = {
   readonly dependsOn?: readonly string[] | null | undefined;
   /** Refuses the job unless its `group` is in pop mode. */
   readonly ifIndependent?: boolean | null | undefined;
+  /** With false, the job of a debounced task needs no `key`, and runs by itself. */
+  readonly debounce?: boolean | null | undefined;
+  /** Cancels the job this long after it became due. Default: that of its task or queue. */
+  readonly deadlineSeconds?: number | null | undefined;
   /** With `fail`, an unknown dependency creates the job as failed. Default: `refuse`. */
   readonly missingDependency?: 'refuse' | 'fail' | null | undefined;
   /** How long the record lasts after its end. Default: 7 days. */

@@ -76,7 +76,7 @@ export abstract class JobOwner implements JobHost {
     this.handler = handler;
     this.listeners = listeners;
     this.lastTries = new LastTries(connection.http, settings);
-    this.retryWaits = new RetryWaits(connection, settings.queue);
+    this.retryWaits = new RetryWaits(connection, settings);
     this.pauses = new GroupPauses(connection, settings);
     this.persistence = new Persistence(connection.http);
     this.#trace = traceMethod(connection);

@@ -5,6 +5,7 @@ import type { QueueOptions } from '../admin/responses.ts';
 import type { Connection } from '../core/connection.ts';
 import { PRESET_RETRIES } from '../queue/queue-defaults.ts';
 import { lookUpOptions } from '../queue/queue-options.ts';
+import type { WorkerSettings } from './handler.ts';
 import type { Message } from './message.ts';
 
 const WAITS_MS = PRESET_RETRIES.backoffMs;
@@ -19,10 +20,13 @@ const TRUST_MS = 10_000;
 export class RetryWaits {
   readonly #connection: Connection;
   readonly #queue: string | undefined;
+  /** A task has a backoff of its own, which its queue does not show. */
+  readonly #isTask: boolean;
   #options: Promise<QueueOptions | undefined> | undefined;
   #readAtMs = -Infinity;
 
-  constructor(connection: Connection, queue: string | undefined) {
+  constructor(connection: Connection, { queue, replaysSteps }: WorkerSettings) {
+    this.#isTask = replaysSteps === true;
     this.#connection = connection;
     this.#queue = queue;
   }
@@ -32,7 +36,7 @@ export class RetryWaits {
    * backoff, so this call waits instead.
    */
   async before({ attempt = 1, isLastAttempt }: Message): Promise<number | undefined> {
-    if (isLastAttempt) return undefined;
+    if (isLastAttempt || this.#isTask) return undefined;
     const waitMs = WAITS_MS[Math.min(attempt, WAITS_MS.length) - 1]!;
     const options = await this.#readOptions();
     if (options !== undefined) return options.backoffMs?.length ? undefined : waitMs;

@@ -94,13 +94,13 @@ export class Schedules {
       throw invalidArgument(
         'a task has jobs, and chooses their partition: remove job and partition',
       );
-    const run = task && readJob(task, options.payload, undefined, PLAIN_SUBMITTER);
+    const run = task && (await readJob(task, options.payload, undefined, PLAIN_SUBMITTER));
     const { queue, partition } = run ?? options;
     const headers = readHeaders(options.headers);
     const fields = JSON.stringify({
       queue: nonEmpty('queue', queue),
       partition: partition === undefined ? undefined : identifier('partition', partition),
-      headers: task ? { ...headers, [TASK_HEADER]: '1' } : headers,
+      headers: task ? { ...headers, ...run?.options.headers, [TASK_HEADER]: '1' } : headers,
       priority: readPriority(options.priority),
       cron,
       timezone,
@@ -110,10 +110,7 @@ export class Schedules {
       job: run === undefined ? options.job : true,
     });
     const body = `${fields.slice(0, -1)},"payload":${run?.payload ?? encodePayload(options.payload)}}`;
-    if (task !== undefined) {
-      await run!.validation;
-      await prepareQueue(this.#http, task.policy);
-    }
+    if (task !== undefined) await prepareQueue(this.#http, task.policy);
     return this.#http.send<ScheduleResult>({
       method: 'PUT',
       path: api`/schedules/${name}`,

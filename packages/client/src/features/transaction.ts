@@ -31,7 +31,7 @@ import { CURRENT_TENURE } from './locks/lock.ts';
 import type { Lock } from './locks/lock.ts';
 import type { Tenure } from './locks/tenure.ts';
 import { encodeTaskJob, findDefinition, readJob } from './tasks/definition.ts';
-import type { Definition } from './tasks/definition.ts';
+import type { Definition, TaskJob } from './tasks/definition.ts';
 import { prepareQueue } from './tasks/queues.ts';
 import { submitterOf } from './tasks/submit.ts';
 import type { TaskArguments, TaskRef, TaskSubmitOptions } from './tasks/types.ts';
@@ -245,11 +245,15 @@ export class Transaction {
   #submitTask(task: Definition, input: unknown, options?: TaskSubmitOptions): this {
     const { http, settings, telemetry } = this.#parts.connection;
     const job = readJob(task, input, options, submitterOf(settings));
-    this.#addText('jobs', encodeTaskJob(job, job.id, telemetry?.activeHeaders()));
-    this.#validations.push(
-      () => job.validation,
-      () => prepareQueue(http, task.policy),
-    );
+    const trace = telemetry?.activeHeaders();
+    const textOf = (it: TaskJob): string => encodeTaskJob(it, it.id, trace);
+    this.#addText('jobs', job instanceof Promise ? '' : textOf(job));
+    if (job instanceof Promise) {
+      const texts = this.#riders.get('jobs')!;
+      const position = texts.length - 1;
+      this.#validations.push(async () => void (texts[position] = textOf(await job)));
+    }
+    this.#validations.push(() => prepareQueue(http, task.policy));
     return this;
   }
 

@@ -8,11 +8,14 @@ import type { SubmitOptions } from '../features/jobs/encode.ts';
 import {
   findDefinition,
   PLAIN_SUBMITTER,
+  readDeliverAt,
   readJob,
   TASK_GROUP,
 } from '../features/tasks/definition.ts';
+import type { TaskJob } from '../features/tasks/definition.ts';
 import type { TaskArguments, TaskRef, TaskSubmitOptions } from '../features/tasks/types.ts';
 import { durationMs, knownKeys, nonEmpty } from '../input/arguments.ts';
+import { parseExact } from '../input/exact-json.ts';
 import { defaultPartition, readPriority } from '../input/priority.ts';
 import { mintJobId } from '../platform/ids.ts';
 import { backoffMs, SYSTEM_TIMERS } from '../platform/time.ts';
@@ -59,6 +62,12 @@ const SUBMIT_OPTIONS = [
   'keep',
   'priority',
 ];
+
+type JobRow = OutboxRow<OutboxSubmitOptions> & {
+  readonly id?: string;
+  readonly deliverAt?: string;
+  readonly deadlineSeconds?: number | undefined;
+};
 
 const TASK_OPTIONS = ['id', 'delay', 'deliverAt', 'priority', 'dependsOn'];
 
@@ -149,8 +158,8 @@ export class Outbox {
   ): Promise<Sent>;
   async send(connection: AnyDatabase, ...input: unknown[]): Promise<Sent | Sent[]> {
     const query = transactionQueryOf(connection);
-    const rows = readRows<OutboxSendOptions>('send()', input, SEND_OPTIONS).map((it) =>
-      this.#newRow(it),
+    const rows = readRows('send()', input, (...row) =>
+      this.#newRow(readRow<OutboxSendOptions>('send()', SEND_OPTIONS, ...row)),
     );
     await insertRows(query, this.#table, rows);
     const sent = rows.map(({ transactionId }) => ({ transactionId }));
@@ -169,7 +178,7 @@ export class Outbox {
           });
     },
   ): Promise<Submitted[]>;
-  /** Adds the job of a task. Its queue gets its options from the task's workers. */
+  /** Adds the job of a task. */
   submit<Input>(
     connection: AnyDatabase,
     task: TaskRef<Input>,
@@ -185,18 +194,18 @@ export class Outbox {
   async submit(connection: AnyDatabase, ...input: unknown[]): Promise<Submitted | Submitted[]> {
     const query = transactionQueryOf(connection);
     const submitted: Submitted[] = [];
-    const validations: Promise<unknown>[] = [];
-    const rows = readRows<
-      OutboxSubmitOptions & { readonly id?: string; readonly deliverAt?: string }
-    >('submit()', input, SUBMIT_OPTIONS, validations).map((row) => {
+    const read = readRows('submit()', input, readJobRow);
+    const isLater = read.some((it) => it instanceof Promise);
+    const jobs = isLater ? await Promise.all(read.map(async (it) => it)) : (read as JobRow[]);
+    const rows = jobs.map(({ deadlineSeconds, ...row }) => {
       const { queue, payload, group, headers, id = mintJobId(), deliverAt, ...rest } = row;
       submitted.push({ id });
-      const text = encodeJob({ id, queue, partition: undefined, group }, 'null', rest, undefined);
+      const destination = { id, queue, partition: undefined, group, deadlineSeconds };
+      const text = encodeJob(destination, 'null', rest, undefined);
       const { partition, ...fields } = JSON.parse(text) as { partition?: string };
       const job = { ...fields, deliverAt, queue: undefined, payload: undefined };
       return this.#newRow({ queue, payload, partition, headers, priority: row.priority }, job);
     });
-    if (validations.length > 0) await Promise.all(validations);
     await insertRows(query, this.#table, rows);
     return Array.isArray(input[0]) ? submitted : submitted[0]!;
   }
@@ -265,33 +274,48 @@ export class Outbox {
   }
 }
 
-/** Reads the arguments of a call with one row, or with a list of them. With `validations`, it takes tasks too. */
-function readRows<Options>(
+/** A row, or for a task with an asynchronous schema its promise. */
+function readJobRow(queue: unknown, payload: unknown, options: object): JobRow | Promise<JobRow> {
+  const task = findDefinition(queue);
+  if (task === undefined) return readRow('submit()', SUBMIT_OPTIONS, queue, payload, options);
+  if (task.policy.debounce !== undefined)
+    throw invalidArgument('the outbox cannot debounce: submit this task with queen.submit()');
+  checkOptions('submit()', options, TASK_OPTIONS);
+  const { deliverAt } = options as OutboxTaskOptions;
+  const rowOf = (job: TaskJob): JobRow => {
+    const { id = mintJobId(), deadlineSeconds } = job;
+    const partition = job.partition ?? INDEPENDENT + id;
+    const place = { id, partition, queue: job.queue, group: TASK_GROUP };
+    // A delay would count from when the relay sends the row.
+    const time = deliverAt && { delay: undefined, deliverAt: readDeliverAt(deliverAt).toJSON() };
+    const row = { ...job.options, ...place, ...time, deadlineSeconds };
+    return { ...row, payload: parseExact(job.payload) };
+  };
+  const job = readJob(task, payload, options, PLAIN_SUBMITTER);
+  if (!(job instanceof Promise)) return rowOf(job);
+  const row = job.then(rowOf);
+  // A later row of the list may throw first.
+  row.catch(() => {});
+  return row;
+}
+
+function readRow<Options>(
+  method: string,
+  known: readonly string[],
+  queue: unknown,
+  payload: unknown,
+  options: object,
+): OutboxRow<Options> {
+  checkOptions(method, options, known);
+  return { ...(options as Options), queue: nonEmpty('the queue name', queue), payload };
+}
+
+/** Reads the arguments of a call with one row, or with a list of them. */
+function readRows<Row>(
   method: string,
   input: readonly unknown[],
-  known: readonly string[],
-  validations?: Promise<unknown>[],
-): OutboxRow<Options>[] {
-  const read = (queue: unknown, payload: unknown, options: object): OutboxRow<Options> => {
-    const task = validations && findDefinition(queue);
-    if (task !== undefined) {
-      if (task.debounce !== undefined)
-        throw invalidArgument('the outbox cannot debounce: submit this task with queen.submit()');
-      checkOptions(method, options, TASK_OPTIONS);
-      const job = readJob(task, payload, options, PLAIN_SUBMITTER);
-      const { id = mintJobId() } = job;
-      const partition = job.partition ?? (task.policy.isOrdered ? undefined : INDEPENDENT + id);
-      if (job.validation !== undefined) validations!.push(job.validation);
-      const place = { id, partition, queue: job.queue, group: TASK_GROUP };
-      const { deliverAt } = options as OutboxTaskOptions;
-      // A delay would count from when the relay sends the row.
-      const time = deliverAt && { delay: undefined, deliverAt: new Date(deliverAt).toISOString() };
-      const row = { ...job.options, ...place, ...time, payload: payload ?? null };
-      return row as unknown as OutboxRow<Options>;
-    }
-    checkOptions(method, options, known);
-    return { ...(options as Options), queue: nonEmpty('the queue name', queue), payload };
-  };
+  read: (queue: unknown, payload: unknown, options: object) => Row,
+): Row[] {
   const [first, payload, options = {}] = input;
   if (!Array.isArray(first)) return [read(first, payload, options as object)];
   if (input.length > 1)

@@ -186,6 +186,8 @@ function encode(
   const fields = {
     transactionId: options?.id ? undefined : transactionId,
     missingDependency: mayFail && options?.dependsOn ? 'fail' : undefined,
+    // Rows must run in their order, and each of them.
+    debounce: options && false,
     priority,
     ...options,
     ...(delayMs >= 0 && { deliverAt: undefined, delayMs }),

@@ -9,12 +9,15 @@ import type {
   QueueOptions,
   ResolvedPopOptions,
   SubscriptionStart,
+  TaskDefinition,
 } from '@queen-ts/protocol';
 import {
   CONSUMPTION,
   DEFAULT_TENANT,
+  PRESETS,
   resolvePopOptions,
   SUBSCRIPTION_START,
+  TASK_GROUP,
 } from '@queen-ts/protocol';
 import { Distribution } from '../tables/distribution.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
@@ -37,6 +40,16 @@ const UNINDEXED_GROUPS_MAX = 4;
 const NONE: readonly never[] = [];
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 const NO_COUNTS: ReadonlyMap<string, number> = new Map();
+
+/** The stored definition of a task. */
+export interface KnownTask extends TaskDefinition {
+  /** A submitter has stored it, and no worker yet. It refuses no job. */
+  readonly isProvisional: boolean;
+  /** When a worker first asked for order. Older jobs may run side by side. */
+  readonly orderedSinceUs?: number | undefined;
+  /** Its queue or group was deleted, and no worker has been seen since. */
+  readonly isExpiring: boolean;
+}
 
 /** One queue. */
 export class QueueState {
@@ -100,6 +113,8 @@ export class QueueState {
   tally: QueueTally | undefined = undefined;
   /** Undefined unless it has read other queues, or has been read. */
   routing: Routing<QueueState> | undefined = undefined;
+  /** The task of its name. Derived. */
+  task: KnownTask | undefined = undefined;
 
   constructor(queue: {
     readonly number: number;
@@ -228,11 +243,6 @@ export class QueueState {
     return this.options.deadLetterQueue || this.options.dlqAfterMaxRetries;
   }
 
-  /** Whether an option limits the expired leases of a message in an ordered group. */
-  get countsExpiries(): boolean {
-    return this.options.maxDeliveries !== undefined || this.options.maxExpiries !== undefined;
-  }
-
   /** Age at which an append becomes deliverable, in microseconds. */
   get delayUs(): number {
     return Math.max(0, this.options.delayedProcessing) * US_PER_SECOND;
@@ -346,7 +356,9 @@ export class GroupState {
   /** Time of the last claim, ack or seek, or of the loaded checkpoint if that is later. Derived. */
   activeUs = 0;
   #consumption = IN_ORDER;
-  /** Cache of {@link popOptions}, and the queue options that it was resolved against. */
+  /** Cache of {@link options} for the group of a task, with what it was made of. */
+  #ofTask: { task: KnownTask; base: QueueOptions; options: QueueOptions } | undefined;
+  /** Cache of {@link popOptions}, and the options that it was resolved against. */
   #popOptions: ResolvedPopOptions | undefined;
   #queueOptions: QueueOptions | undefined;
   /** During a mode change, partitions below this ordinal are ready for the new mode. Derived. */
@@ -435,9 +447,39 @@ export class GroupState {
     this.isPopMode = consumption.mode === CONSUMPTION.POP;
   }
 
+  /** The task whose workers it is. */
+  get task(): KnownTask | undefined {
+    return this.name === TASK_GROUP ? this.queue.base.task : undefined;
+  }
+
+  /** The options of its queue, with the retries of its task. */
+  get options(): QueueOptions {
+    const { task } = this;
+    const base = this.queue.options;
+    if (task === undefined) return base;
+    if (this.#ofTask?.task !== task || this.#ofTask.base !== base) {
+      const { retryLimit, backoffMs = [], backoffJitterPercent = 0 } = task.options;
+      const preset = { preset: 'jobs', maxExpiries: PRESETS.jobs.maxExpiries } as const;
+      const retries = { retryLimit, backoffMs, backoffJitterPercent };
+      const options = { ...(base.preset === undefined && preset), ...base, ...retries };
+      this.#ofTask = { task, base, options };
+    }
+    return this.#ofTask.options;
+  }
+
+  /** Whether an option limits the expired leases of a message in an ordered group. */
+  get countsExpiries(): boolean {
+    return this.options.maxDeliveries !== undefined || this.options.maxExpiries !== undefined;
+  }
+
+  /** Whether the jobs of a partition wait for each other. Those of an ordered task also do while it is still in pop mode. */
+  get keepsOrder(): boolean {
+    return !this.isPopMode || this.task?.orderedSinceUs !== undefined;
+  }
+
   /** The pop mode options, with defaults filled in. */
   get popOptions(): ResolvedPopOptions {
-    const { options } = this.queue;
+    const { options } = this;
     if (this.#popOptions === undefined || this.#queueOptions !== options) {
       this.#popOptions = resolvePopOptions(this.#consumption.options, options);
       this.#queueOptions = options;
@@ -452,7 +494,7 @@ export class GroupState {
 
   /** In pop mode, the counted deliveries that a message with this many failures may have; Infinity without a limit. */
   deliveryLimit(failures: number): number {
-    const { maxExpiries = Infinity } = this.queue.options;
+    const { maxExpiries = Infinity } = this.options;
     return Math.min(this.popOptions.maxDeliveries || Infinity, failures + maxExpiries);
   }
 

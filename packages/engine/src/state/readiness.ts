@@ -272,7 +272,7 @@ export function readyUs({ handouts, handoutEnds }: State, row: number, group: Gr
   const { expiryBackoffMs } = group.popOptions;
   if (expiryBackoffMs.length === 0) return atUs;
   // A suspect is given back often while it waits for its turn, which must not lengthen this wait.
-  const count = group.queue.options.maxExpiries === undefined ? handouts.attempt : handouts.charged;
+  const count = group.options.maxExpiries === undefined ? handouts.attempt : handouts.charged;
   return atUs + waitOf(expiryBackoffMs, Math.max(1, count.get(row))) * US_PER_MS;
 }
 

@@ -47,12 +47,13 @@ type JobDestination = Destination & {
   readonly id?: string | undefined;
   readonly group: string | undefined;
   readonly maxDelayMs?: number | undefined;
+  readonly deadlineSeconds?: number | undefined;
 };
 type TraceContext = Parameters<typeof withTraceContext>[1];
 
 /** Most jobs differ from the one before only in id, partition and payload. `text` has the other members. */
 let last:
-  | (Pick<JobDestination, 'queue' | 'group'> &
+  | (Pick<JobDestination, 'queue' | 'group' | 'deadlineSeconds'> &
       Pick<SubmitOptions, 'ttl' | 'keep'> & { readonly text: string })
   | undefined;
 
@@ -72,24 +73,22 @@ export function encodeJob(
     Object.getPrototypeOf(options) === Object.prototype &&
     Object.keys(options).every(isPlainOption);
   if (!isPlain) return `{${membersOf(destination, options, traceContext)},"payload":${payload}}`;
-  const { id, queue, group } = destination;
+  const { id, queue, group, deadlineSeconds } = destination;
   const { partition, ttl, keep } = options;
-  if (last?.queue !== queue || last.group !== group || last.ttl !== ttl || last.keep !== keep) {
-    const members = membersOf(
-      { queue, group, partition: undefined },
-      { ttl, keep },
-      undefined,
-      false,
-    );
-    last = { queue, group, ttl, keep, text: `,${members},"payload":` };
+  const isSameTask =
+    last?.queue === queue && last.group === group && last.deadlineSeconds === deadlineSeconds;
+  if (last === undefined || !isSameTask || last.ttl !== ttl || last.keep !== keep) {
+    const shared = { queue, group, deadlineSeconds };
+    const members = membersOf({ ...shared, partition: undefined }, { ttl, keep }, undefined);
+    last = { ...shared, ttl, keep, text: `,${members},"payload":` };
   }
   const name =
     partition === undefined || partition === null
-      ? (destination.partition ?? 'Default')
+      ? destination.partition
       : identifier('partition', partition);
   refuseDots(name);
-  const quoted = name === 'Default' ? '"Default"' : JSON.stringify(name);
-  return `{"id":"${id}","partition":${quoted}${last.text}${payload}}`;
+  const place = name === undefined ? '' : `,"partition":${JSON.stringify(name)}`;
+  return `{"id":"${id}"${place}${last.text}${payload}}`;
 }
 
 function isPlainOption(name: string): boolean {
@@ -106,7 +105,6 @@ function membersOf(
   destination: JobDestination,
   options: SubmitOptions,
   traceContext: TraceContext,
-  hasPartition = true,
 ): string {
   const { transactionId, key, followUp = false, delay, dependsOn, ttl, keep } = options;
   if (typeof followUp !== 'boolean' || (followUp && (key === undefined || dependsOn?.length)))
@@ -125,7 +123,7 @@ function membersOf(
   const job = {
     id: destination.id,
     queue,
-    partition: hasPartition ? partition : undefined,
+    partition,
     group,
     headers,
     transactionId: item.isIdMinted ? undefined : item.transactionId,
@@ -133,6 +131,7 @@ function membersOf(
     followUp: followUp || undefined,
     delayMs: delay === undefined ? undefined : delayMsOf(delay),
     maxDelayMs: destination.maxDelayMs,
+    deadlineSeconds: destination.deadlineSeconds,
     dependsOn: dependsOn === undefined ? undefined : idsOf(dependsOn),
     ttlSeconds: ttl === undefined ? undefined : secondsOf('ttl', ttl),
     keepSeconds: keep === undefined ? undefined : secondsOf('keep', keep),

@@ -10,6 +10,8 @@ import type { SchemaResult, StandardSchema } from '../../input/schema.ts';
 import { encodePayload } from '../../produce/items.ts';
 import { encodeJob } from '../jobs/encode.ts';
 import type { SubmitOptions } from '../jobs/encode.ts';
+import { checkInput } from './input.ts';
+import type { CheckedInput } from './input.ts';
 import type { Duration, RetryOptions, TaskCode, TaskSubmitOptions } from './types.ts';
 
 /** Shared by all copies of the SDK in a process. */
@@ -17,6 +19,9 @@ export const DEFINITION: unique symbol = Symbol.for('queen-ts.task');
 
 /** The group of every task's workers. */
 export const TASK_GROUP = 'tasks';
+
+/** The header of a job without an input. Its payload is null. */
+const INPUT_MISSING = 'input-missing';
 
 export const RETRY_OPTIONS = ['retries', 'backoff', 'timeout'];
 const JOB_OPTIONS = ['id', 'delay', 'deliverAt', 'priority', 'key', 'dependsOn'];
@@ -27,6 +32,12 @@ const DURATION_MS_MAX = 3650 * 86_400_000;
 const NAME_BYTES_MAX = 240;
 const JOB_ID = /^[\w-]{1,64}$/;
 
+const ISO_TIME =
+  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[-+]\d\d:?\d\d)?)?$/i;
+/** What `toUTCString()` and `toString()` write. */
+const DATE_TEXT =
+  /^\w{3},? (?:\d\d \w{3}|\w{3} \d\d) \d{4} [\d:]{8} GMT(?:[-+]\d{4}(?: \(.*\))?)?$/;
+
 /** Undefined stands for the default. */
 export interface Retries {
   readonly retries: number | undefined;
@@ -34,12 +45,14 @@ export interface Retries {
   readonly timeoutMs: number | undefined;
 }
 
-/** What a task asks of its queue. It is plain data. */
+/** What the broker is told of a task. It is plain data. */
 export interface Policy extends Retries {
   readonly queue: string;
   readonly isOrdered: boolean;
   readonly deadlineMs: number | undefined;
   readonly keepMs: number | undefined;
+  readonly debounce: { readonly waitMs: number; readonly atMostMs: number | undefined } | undefined;
+  readonly checksResults: boolean;
 }
 
 type KeyOf = (input: never) => string | number;
@@ -50,9 +63,7 @@ export interface Definition {
   readonly input: StandardSchema | undefined;
   readonly output: StandardSchema | undefined;
   readonly partition: KeyOf | undefined;
-  readonly debounce:
-    | { readonly key: KeyOf; readonly waitMs: number; readonly atMostMs: number | undefined }
-    | undefined;
+  readonly debounceKey: KeyOf | undefined;
   readonly run: TaskCode<unknown, unknown> | undefined;
 }
 
@@ -98,6 +109,23 @@ export function msUntil(name: string, time: Date | string, wallMs: number): numb
   return readMs(`the time until ${name}`, Math.max(0, ms));
 }
 
+/** A text without a zone is UTC, as in `send()`. Throws `invalid_argument`. */
+export function readDeliverAt(given: unknown): Date {
+  const text = typeof given === 'string' ? given.trim() : '';
+  const [, day, clock = '00:00', zone = 'Z'] = ISO_TIME.exec(text) ?? [];
+  // A Date would move 30 February into March.
+  const isDay = day !== undefined && new Date(day).toJSON()?.startsWith(day);
+  const known = isDay ? `${day}T${clock}${zone}` : DATE_TEXT.test(text) ? text : NaN;
+  const date = given instanceof Date ? given : new Date(known);
+  if (!Number.isNaN(date.getTime())) return date;
+  throw invalidArgument('deliverAt must be a valid Date, or its text in ISO 8601');
+}
+
+/** Rounded up. */
+export function secondsOf(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : Math.ceil(ms / 1000);
+}
+
 /** Throws `invalid_argument`. */
 export function readRetries({ retries, backoff, timeout }: RetryOptions, base?: Retries): Retries {
   const waits = backoff === undefined ? undefined : listOf(backoff);
@@ -131,8 +159,8 @@ export interface Submitter {
 /** For a caller without the settings of a client. */
 export const PLAIN_SUBMITTER: Submitter = { parse: parseExact, wallNow: () => Date.now() };
 
-/** An input or the data of an event, as JSON. */
-export interface Encoded {
+/** The data of an event, as JSON. */
+interface Encoded {
   readonly payload: string;
   /** Must be awaited before the payload is sent. Only an asynchronous schema causes one. */
   readonly validation: Promise<unknown> | undefined;
@@ -152,53 +180,69 @@ export function encodeValue(
 }
 
 /** A job of a task, in the terms of a queue's `submit()`. */
-export interface TaskJob extends Encoded {
+export interface TaskJob {
   readonly id: string | undefined;
   readonly queue: string;
   readonly partition: string | undefined;
   readonly maxDelayMs: number | undefined;
+  readonly deadlineSeconds: number | undefined;
+  readonly payload: string;
   readonly options: SubmitOptions;
 }
 
-/** Throws `invalid_argument` or `invalid_payload`. */
+/** Throws `invalid_argument` or `invalid_payload`. Only an asynchronous schema makes it return a promise. */
 export function readJob(
   definition: Definition,
   input: unknown,
   given: TaskSubmitOptions | undefined,
   { parse, wallNow }: Submitter,
-): TaskJob {
-  const { policy, debounce } = definition;
+): TaskJob | Promise<TaskJob> {
+  const { queue, debounce, deadlineMs } = definition.policy;
   if (given !== undefined) checkOptions("a task's job", given, JOB_OPTIONS);
   const { id: ownId, deliverAt, ...options }: TaskSubmitOptions = given ?? {};
   const id = ownId === undefined ? undefined : identifier('id', ownId);
   if (id !== undefined && !JOB_ID.test(id))
     throw invalidArgument('id must have 1 to 64 letters, digits, "_" and "-"');
-  if (deliverAt !== undefined) {
+  if (deliverAt !== undefined && deliverAt !== null) {
     if (options.delay !== undefined)
       throw invalidArgument('a job takes a delay or deliverAt, not both');
-    options.delay = msUntil('deliverAt', deliverAt, wallNow());
+    options.delay = msUntil('deliverAt', readDeliverAt(deliverAt), wallNow());
   }
-  const { payload, validation } = encodeValue(definition.input, input, parse);
-  if (debounce !== undefined) {
-    if ((options.key ?? options.delay ?? options.dependsOn) !== undefined)
-      throw invalidArgument(
-        `the task "${policy.queue}" has debounce, so its jobs take no key, delay, deliverAt or dependsOn`,
-      );
-    const key = keyOf('debounce.key', debounce.key, input);
-    Object.assign(options, { key, followUp: true, delay: debounce.waitMs });
-  }
-  const partition = definition.partition && keyOf('partition', definition.partition, input);
-  const maxDelayMs = debounce?.atMostMs;
-  return { id, queue: policy.queue, partition, maxDelayMs, options, payload, validation };
+  if (debounce !== undefined && (options.key ?? options.delay ?? options.dependsOn) !== undefined)
+    throw invalidArgument(
+      `the task "${queue}" has debounce, so its jobs take no key, delay, deliverAt or dependsOn`,
+    );
+  const jobOf = ({ payload, value }: CheckedInput): TaskJob => {
+    if (debounce !== undefined) {
+      const key = keyOf('debounce.key', definition.debounceKey!, value);
+      Object.assign(options, { key, followUp: true, delay: debounce.waitMs });
+    }
+    if (payload === undefined) Object.assign(options, { headers: { [INPUT_MISSING]: '1' } });
+    return {
+      id,
+      queue,
+      partition: definition.partition && keyOf('partition', definition.partition, value),
+      maxDelayMs: debounce?.atMostMs,
+      deadlineSeconds: secondsOf(deadlineMs),
+      payload: payload ?? 'null',
+      options,
+    };
+  };
+  const checked = checkInput(definition.input, input, parse);
+  if (!(checked instanceof Promise)) return jobOf(checked);
+  const job = checked.then(jobOf);
+  // A transaction awaits it only at its commit.
+  job.catch(() => {});
+  return job;
 }
 
 /** A job as JSON. It names its group, or the ack of any other group would complete it. */
 export function encodeTaskJob(
-  { queue, partition, maxDelayMs, payload, options }: TaskJob,
+  { queue, partition, maxDelayMs, deadlineSeconds, payload, options }: TaskJob,
   id: string | undefined,
   traceContext: MessageHeaders | undefined,
 ): string {
-  const destination = { id, queue, partition, group: TASK_GROUP, maxDelayMs };
+  const destination = { id, queue, partition, group: TASK_GROUP, maxDelayMs, deadlineSeconds };
   return encodeJob(destination, payload, options, traceContext);
 }
 

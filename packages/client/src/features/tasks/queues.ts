@@ -1,4 +1,4 @@
-// Tells the broker what a task asks of its queue.
+// Tells the broker the definition of a task.
 
 import type { Connection } from '../../core/connection.ts';
 import { messageOf, toQueenError } from '../../errors.ts';
@@ -8,13 +8,24 @@ import { Persistence } from '../../http/persistence.ts';
 import type { BodyOf, ResponseOf } from '../../http/routes.ts';
 import { callScope } from '../../platform/isolation.ts';
 import { sleep } from '../../platform/time.ts';
-import { lookUpOptions } from '../../queue/queue-options.ts';
+import { secondsOf } from './definition.ts';
 import type { Policy } from './definition.ts';
 
 const ROUTE = 'PUT /api/v1/task-queues/:queue';
 
-/** Between two tries to change the mode, and two checks of the queue. */
-const PAUSE_MS = 30_000;
+/** Between two checks of the definition, and two tries to change the mode. */
+const PAUSE_MS = 60_000;
+
+/** How long a caller trusts what it has been told of a task's workers. */
+const TRUST_MS = 1000;
+
+interface Asked {
+  readonly scope: string;
+  readonly atMs: number;
+  readonly answer: Promise<boolean>;
+}
+
+const ASKED = new WeakMap<Policy, WeakMap<HttpClient, Asked>>();
 
 /** For each client: true for the queues that it has seen to, and the requests that are under way. */
 const PREPARED = new WeakMap<HttpClient, Map<string, true | Promise<void>>>();
@@ -35,36 +46,44 @@ export function prepareQueue(http: HttpClient, policy: Policy): Promise<void> | 
   return queues.get(key) as Promise<void>;
 }
 
-/** Keeps the queue of one task as its definition asks, for as long as a worker runs. */
+/** Whether the task's workers store what a schema has made of a result. True if the broker does not say. */
+export function workersCheckResults(http: HttpClient, policy: Policy): Promise<boolean> {
+  const scope = callScope();
+  let byClient = ASKED.get(policy);
+  if (byClient === undefined) ASKED.set(policy, (byClient = new WeakMap()));
+  const last = byClient.get(http);
+  if (last?.scope === scope && http.now() - last.atMs < TRUST_MS) return last.answer;
+  const answer = declare(http, policy, { ifMissing: true }).then((it) => it?.checksResults ?? true);
+  byClient.set(http, { scope, atMs: http.now(), answer });
+  answer.catch(() => byClient.delete(http));
+  return answer;
+}
+
+/** Keeps the definition of one task in the broker, for as long as a worker runs. */
 export class QueueKeeper {
   readonly #connection: Connection;
-  readonly policy: Policy;
+  readonly #policy: Policy;
   readonly #stopped: AbortSignal;
-  /** Undefined if the caller may not configure it. */
-  #queueId: string | undefined;
-  #isSettled = true;
-  #isRetrying = false;
-  #checkAtMs = Infinity;
-  #check: Promise<void> | undefined;
+  /** Undefined while the broker has not taken the definition. */
+  #found: ResponseOf<typeof ROUTE> | undefined;
 
   constructor(connection: Connection, policy: Policy, stopped: AbortSignal) {
     this.#connection = connection;
-    this.policy = policy;
+    this.#policy = policy;
     this.#stopped = stopped;
   }
 
-  /** Applies the definition. It outlasts an outage, as polls do. */
+  /** Stores the definition. It outlasts an outage, as polls do. Rejects with `task_conflict`. */
   async adopt(): Promise<void> {
     const { http, log, settings } = this.#connection;
-    const { queue } = this.policy;
+    const { queue } = this.#policy;
     const persistence = new Persistence(http);
     while (!this.#stopped.aborted) {
       try {
         await this.#declare();
-        if (this.#queueId !== undefined) return;
-        const text = `this worker may not configure the queue "${queue}", so the options and the mode of that queue apply: start a worker with the role read-write once`;
-        const isAdopted = (await lookUpOptions(http, queue))?.durableSteps;
-        return log(isAdopted ? 'warn' : 'error', text, { queue });
+        const text = `this worker may not define the task "${queue}", so the options and the mode of its queue apply: start a worker with the role read-write once`;
+        if (this.#found === undefined) log('warn', text, { queue });
+        return void this.#keep();
       } catch (error) {
         const pauseMs = persistence.failed(toQueenError(error, 'internal'));
         if (pauseMs === undefined || this.#stopped.aborted) throw error;
@@ -76,68 +95,49 @@ export class QueueKeeper {
     }
   }
 
-  onDelivery(): void {
-    if (this.#connection.http.now() >= this.#checkAtMs) void this.check();
-  }
-
-  /** After a deletion, a poll creates the queue again, without options. Never rejects. */
-  async check(): Promise<void> {
-    const { queue } = this.policy;
-    if (this.#queueId === undefined || this.#stopped.aborted) return;
-    this.#check ??= this.#declare()
-      .catch((error: unknown) => {
-        const text = `the queue of a task was not checked: ${messageOf(error)}`;
-        this.#connection.log('warn', text, { queue });
-      })
-      .finally(() => (this.#check = undefined));
-    await this.#check;
+  /** The broker forgets the definition of a deleted queue unless a worker shows up, and a busy one may not poll. */
+  async #keep(): Promise<void> {
+    const { log, settings } = this.#connection;
+    for (;;) {
+      await sleep(settings.timers, PAUSE_MS, this.#stopped);
+      if (this.#stopped.aborted) return;
+      await this.#declare().catch((error: unknown) => {
+        const text = `the definition of a task was not checked: ${messageOf(error)}`;
+        if (!this.#stopped.aborted) log('warn', text, { queue: this.#policy.queue });
+      });
+    }
   }
 
   async #declare(): Promise<void> {
     const { http, log } = this.#connection;
-    const policy = this.policy;
-    const retryMode = !this.#isSettled;
-    this.#checkAtMs = http.now() + PAUSE_MS;
-    const found = await declare(http, policy, { queueId: this.#queueId, retryMode });
-    if (found === undefined) return;
-    if (found.problem) log(retryMode ? 'warn' : 'error', found.problem, { queue: policy.queue });
-    this.#queueId = found.queueId;
-    this.#isSettled = found.isSettled;
-    if (!this.#isRetrying) void this.#settleMode();
-  }
-
-  async #settleMode(): Promise<void> {
-    this.#isRetrying = true;
-    while (!this.#isSettled && !this.#stopped.aborted) {
-      await sleep(this.#connection.settings.timers, PAUSE_MS, this.#stopped);
-      await this.check();
-    }
-    this.#isRetrying = false;
+    const { queueId, isSettled = true } = this.#found ?? {};
+    const found = await declare(http, this.#policy, { queueId, retryMode: !isSettled });
+    if (found?.problem)
+      log(isSettled ? 'error' : 'warn', found.problem, { queue: this.#policy.queue });
+    this.#found = found ?? this.#found;
   }
 }
 
-/** Undefined if the caller may not. Null restores a default, so an option that a deploy removes also leaves the queue. */
+/** Undefined if the caller may not. Null stands for the default. */
 async function declare(
   http: HttpClient,
-  { queue, isOrdered: ordered, retries, backoffMs, deadlineMs, keepMs }: Policy,
+  policy: Policy,
   how: Omit<BodyOf<typeof ROUTE>, 'ordered'>,
 ): Promise<ResponseOf<typeof ROUTE> | undefined> {
+  const { queue, isOrdered: ordered, backoffMs, debounce, checksResults } = policy;
   const options = {
-    retryLimit: retries ?? null,
+    retryLimit: policy.retries ?? null,
     backoffMs: backoffMs ?? null,
     backoffJitterPercent: backoffMs === undefined ? null : 0,
-    jobDeadlineSeconds: secondsOf(deadlineMs),
-    jobKeepSeconds: secondsOf(keepMs),
+    jobDeadlineSeconds: secondsOf(policy.deadlineMs) ?? null,
+    jobKeepSeconds: secondsOf(policy.keepMs) ?? null,
     ...(!how.ifMissing && { durableSteps: true }),
   };
+  const body = { ordered, debounce, checksResults, options, ...how };
   try {
-    return await http.call(ROUTE, { params: { queue }, body: { ordered, options, ...how } });
+    return await http.call(ROUTE, { params: { queue }, body });
   } catch (error) {
     if ((error as QueenError).status === 403) return undefined;
     throw error;
   }
-}
-
-function secondsOf(ms: number | undefined): number | null {
-  return ms === undefined ? null : Math.ceil(ms / 1000);
 }

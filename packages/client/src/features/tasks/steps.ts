@@ -250,13 +250,13 @@ export class StepMethods {
     const attempt = new StepAttempt(host.idempotencyKey, step);
     host.begin(attempt);
     try {
-      const job = readJob(child, input, options, host.runtime);
+      const read = readJob(child, input, options, host.runtime);
+      const job = read instanceof Promise ? await read : read;
       // With this key, a child without a partition is not put into `Default`.
       const named = { ...job, options: { priority: undefined, ...job.options } };
       // After a `retry()`, the child that has failed goes on.
       const id = (step.record?.isChildFailed ? step.record.entry.job : undefined) ?? job.id;
       const text = encodeTaskJob(named, id, port.job.traceContext);
-      if (job.validation !== undefined) await job.validation;
       const preparation = port.prepare(child.policy);
       if (preparation !== undefined) await preparation;
       const spared = step.isCancellable ? '' : ',"cancellable":false';

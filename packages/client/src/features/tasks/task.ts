@@ -13,7 +13,6 @@ import {
   RETRY_OPTIONS,
 } from './definition.ts';
 import type { Definition } from './definition.ts';
-import { WAKE_EVENT } from './history.ts';
 import { SERVE, serve } from './thread.ts';
 import type { Contract, Stored, Task, TaskCode, TaskEvent, TaskOptions } from './types.ts';
 
@@ -58,7 +57,7 @@ export function task<
   Result extends InputOf<Out> = InputOf<Out>,
 >(
   name: string,
-  options: TaskOptions<InputOf<In>> & {
+  options: TaskOptions<OutputOf<In>> & {
     readonly input: In;
     readonly output?: Out;
     readonly run: TaskCode<OutputOf<In>, Result>;
@@ -83,7 +82,7 @@ export function task<
 /** Without `run`, the task is a contract. `implement()`, or a worker in another language, supplies the code. */
 export function task<In extends Maybe = undefined, Out extends Maybe = undefined>(
   name: string,
-  options?: TaskOptions<InputOf<In>> & {
+  options?: TaskOptions<OutputOf<In>> & {
     readonly input?: In;
     readonly output?: Out;
     readonly run?: undefined;
@@ -108,18 +107,19 @@ export function task(name: string, options: AnyOptions = {}): unknown {
       ...readRetries(options),
       deadlineMs: deadline === undefined ? undefined : readMs('deadline', deadline, 1),
       keepMs: keep === undefined ? undefined : readMs('keep', keep, 1),
+      debounce: debounce && {
+        waitMs,
+        atMostMs:
+          debounce.atMost === undefined
+            ? undefined
+            : readMs('debounce.atMost', debounce.atMost, waitMs),
+      },
+      checksResults: options.output !== undefined,
     },
     input: readSchema('input', options.input),
     output: readSchema('output', options.output),
     partition: partition === undefined ? undefined : readFunction('partition', partition),
-    debounce: debounce && {
-      key: readFunction('debounce.key', debounce.key),
-      waitMs,
-      atMostMs:
-        debounce.atMost === undefined
-          ? undefined
-          : readMs('debounce.atMost', debounce.atMost, waitMs),
-    },
+    debounceKey: debounce && readFunction('debounce.key', debounce.key),
     run: run === undefined ? undefined : (readFunction('run', run) as Definition['run']),
   });
 }
@@ -145,16 +145,16 @@ function readFunction<F>(name: string, value: F): F {
  * @example
  * const approval = event('approval', z.object({ by: z.string() }));
  */
-export function event<Input, Data>(
-  name: string,
+export function event<Input, Data, const Name extends string = string>(
+  name: Name,
   schema: StandardSchema<Input, Data>,
-): TaskEvent<Input, Data>;
-/** An event with a type in place of a schema: `event<{ by: string }>('approval')`. */
-export function event<Data = unknown>(name: string): TaskEvent<Data, Stored<Data>>;
+): TaskEvent<Input, Data, Name>;
+/** An event with a type in place of a schema: `event<{ by: string }>('approval')`. A second type keeps its name. */
+export function event<Data = unknown, const Name extends string = string>(
+  name: Name,
+): TaskEvent<Data, Stored<Data>, Name>;
 export function event(name: string, schema?: StandardSchema): TaskEvent {
-  if (name === WAKE_EVENT) throw invalidArgument(`the event "${name}" is reserved: choose another`);
-  return Object.freeze({
-    name: readName('an event', name),
-    schema: readSchema('the second argument of event()', schema),
-  });
+  if (readName('an event', name).startsWith('queen:'))
+    throw invalidArgument(`the event "${name}" is reserved: choose a name without "queen:"`);
+  return Object.freeze({ name, schema: readSchema('the second argument of event()', schema) });
 }

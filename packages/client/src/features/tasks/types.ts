@@ -87,8 +87,8 @@ export interface Contract<Input, Output, Parsed = Input, Returned = Output> exte
 }
 
 /** Something that a job can wait for. */
-export interface TaskEvent<Input = unknown, Data = Input> {
-  readonly name: string;
+export interface TaskEvent<Input = unknown, Data = Input, Name extends string = string> {
+  readonly name: Name;
   readonly schema: StandardSchema<Input, Data> | undefined;
 }
 

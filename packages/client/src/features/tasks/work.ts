@@ -1,8 +1,8 @@
-// The worker of `queen.work()`. It gives the queues of its tasks their options, and then consumes them.
+// The worker of `queen.work()`. It stores the definitions of its tasks, and then consumes them.
 
 import type { Consumers } from '../../consume/consumers.ts';
 import { Listeners } from '../../consume/events.ts';
-import { ackOf, NonRetryableError } from '../../consume/failure.ts';
+import { NonRetryableError } from '../../consume/failure.ts';
 import type { Context } from '../../consume/handler-context.ts';
 import type { Handler, WorkerSettings } from '../../consume/handler.ts';
 import type { Message } from '../../consume/message.ts';
@@ -97,7 +97,7 @@ class StartingWorker {
   readonly #load: () => readonly Policy[] | Promise<readonly Policy[]>;
   readonly #end = Promise.withResolvers<QueenError | undefined>();
   readonly #stopped = new AbortController();
-  readonly #keepers = new Map<string, QueueKeeper>();
+  readonly #ordered = new Set<string>();
   #inner: Worker | PriorityWorker | undefined;
 
   constructor(
@@ -127,18 +127,12 @@ class StartingWorker {
   readonly handler: Handler<Message & { queue?: string }> = (message, context) => {
     const queue = this.settings.queue ?? message.queue!;
     const { connection } = this.#consumers;
-    const keeper = this.#keepers.get(queue)!;
-    keeper.onDelivery();
-    if (keeper.policy.isOrdered && message.headers?.[UNPLACED] !== undefined)
+    if (message.headers?.[UNPLACED] !== undefined && this.#ordered.has(queue))
       throw new NonRetryableError(
         `the task "${queue}" is ordered: submit this job with its partition`,
       );
     const delivery = new Delivery(connection, queue, message, context as Context);
-    return this.#executor.deliver(delivery).catch(async (error: unknown) => {
-      // The options of the queue decide about the retry.
-      if (ackOf(error).status === 'failed') await keeper.check();
-      throw error;
-    });
+    return this.#executor.deliver(delivery);
   };
 
   start(): void {
@@ -161,9 +155,9 @@ class StartingWorker {
     const { signal } = this.#stopped;
     if (signal.aborted) return;
     const policies = await this.#load();
-    for (const policy of policies)
-      this.#keepers.set(policy.queue, new QueueKeeper(this.#consumers.connection, policy, signal));
-    await Promise.all(Array.from(this.#keepers.values(), (keeper) => keeper.adopt()));
+    for (const { queue, isOrdered } of policies) if (isOrdered) this.#ordered.add(queue);
+    const { connection } = this.#consumers;
+    await Promise.all(policies.map((it) => new QueueKeeper(connection, it, signal).adopt()));
     if (signal.aborted) return;
     const queues = policies.map(({ queue }) => ({ queue, weight: 1 }));
     if (queues.length === 1) settings.queue = queues[0]!.queue;

@@ -16,13 +16,13 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
+import { isTaskQueue, submitFired } from '../jobs/submit/fired.ts';
 import { refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { backoffUs, isHeld, mayFire } from '../timers/fire.ts';
 import { alignToClock, needsAlignment } from './align.ts';
 import { latestOccurrence, occurrenceAfter, cycleDateMs, waitingFor } from './occurrences.ts';
 import { noteRun, skipsRun } from './overlap.ts';
 import { decodeSchedule, envelopeOf, Schedules } from './state.ts';
-import { submitRun } from './submit.ts';
 
 /** A schedule that is later than this has had an outage, and its `missed` policy applies. A failover is shorter. */
 const OUTAGE_MS = 60_000;
@@ -133,7 +133,8 @@ export function appendRun(
     txn,
     envelope: { ...envelopeOf(definition), headers },
   };
-  const run: Run | Refused = (submitsJob ? submitRun : pushRun)(context, message);
+  const isJob = submitsJob === true || isTaskQueue(context, definition.queue);
+  const run: Run | Refused = isJob ? submitFired(context, message) : pushRun(context, message);
   const { fires } = context.state.feature(Schedules);
   if (!('kind' in run)) fires[run.isDuplicate ? 'duplicate' : 'appended'] += 1;
   return run;

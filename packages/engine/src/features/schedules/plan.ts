@@ -21,6 +21,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { featureGrowth } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
 import { tableKey } from '../../tables/table-keys.ts';
+import { bindingTask, needsPartition } from '../jobs/submit/task-rules.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseMoreTimers } from '../quotas/feature-limits.ts';
 import { refuseSwitchedOff } from '../timers/plan.ts';
@@ -72,6 +73,8 @@ function put(
   const { definition } = command;
   const unsealed = refuseUnsealed(context, command);
   if (unsealed !== undefined) return unsealed;
+  if (definition.lacksPartition && bindingTask(context, definition)?.ordered)
+    return needsPartition(definition.queue);
   const keepsTimes = old !== undefined && isSameTiming(old.definition, definition);
   const overlap =
     definition.skipIfUnfinished && (old?.overlap ?? { partition: 0, offset: 0, skipped: 0 });

@@ -26,7 +26,7 @@ export function planFireTimer(
   state.openBlocks.charge(row.headSize + row.payloadSize);
   const { fires } = state.feature(Timers);
   const duplicatesBefore = fires.duplicate;
-  const error = appendMessage(context, queue, () => record);
+  const error = appendMessage(context, { queue, key }, () => record);
   if (error !== undefined) {
     const message = `the queue did not accept the message (${error}); the timer is still pending`;
     return { kind: 'refused', code: 'bad_request', message };

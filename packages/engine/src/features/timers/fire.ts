@@ -1,7 +1,7 @@
 // Firing: a timer's message is appended through the push planner and its row is removed, in one entry.
 // So a timer fires exactly once, whichever leader commits that entry.
 
-import { PUSH_STATUS } from '@queen-ts/protocol';
+import { DELAYED_KEY_PREFIX, PUSH_STATUS } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
 import { dueRows } from '../../state/background/due-rows.ts';
 import { retryLines } from '../../state/background/waiting-lines.ts';
@@ -14,6 +14,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
 import { compareBytes } from '../../tables/ordered-table.ts';
+import { isTaskQueue, submitFired } from '../jobs/submit/fired.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { addressOf } from './key.ts';
 import { keyOfWaiter, PARKED_US, sortKeyOf, waiterOf } from './order.ts';
@@ -100,7 +101,7 @@ function fire(context: PlanContext, row: TimerRow): string | undefined {
     ? context.within({ access: { tenant } }, () =>
         dropsForPurge(state, row)
           ? undefined
-          : appendMessage(context, queue, () => readRecord(state, row)),
+          : appendMessage(context, { queue, key: row.key }, () => readRecord(state, row)),
       )
     : 'internal';
   if (error === undefined) context.emit({ kind: 'timerDelete', key: row.key });
@@ -133,9 +134,10 @@ export function waitingBefore(
  */
 export function appendMessage(
   context: PlanContext,
-  queue: string,
+  timer: { readonly queue: string; readonly key: Uint8Array },
   read: () => TimerRecord,
 ): string | undefined {
+  const { queue } = timer;
   const { fires } = context.state.feature(Timers);
   const refusal = refuseAnotherQueue(context, queue);
   if (refusal !== undefined) {
@@ -143,17 +145,27 @@ export function appendMessage(
     return refusal.code === 'bad_request' ? 'queue_limit' : refusal.code;
   }
   const envelope = read();
-  const push = pushOfEnvelopes(
-    context,
-    [{ queue, txn: envelope.txn, envelope }],
-    envelope.messageId,
-  );
+  const message = { queue, txn: envelope.txn, envelope };
+  if (submitsJob(context, timer)) {
+    const job = submitFired(context, message, envelope.messageId);
+    fires['kind' in job ? 'failed' : job.isDuplicate ? 'duplicate' : 'appended'] += 1;
+    return 'kind' in job ? job.code : undefined;
+  }
+  const push = pushOfEnvelopes(context, [message], envelope.messageId);
   const { statuses, errors } = planUnchargedPush(context, push);
   const error = errors?.get(0)?.code;
   if (error !== undefined) fires.failed += 1;
   else if (statuses[0] === PUSH_STATUS.DUPLICATE) fires.duplicate += 1;
   else fires.appended += 1;
   return error;
+}
+
+/** A keyed timer for a task does. A delayed push stays a message, like one without a delay. */
+export function submitsJob(
+  context: PlanContext,
+  { queue, key }: { readonly queue: string; readonly key: Uint8Array },
+): boolean {
+  return isTaskQueue(context, queue) && !addressOf(key).timerKey.startsWith(DELAYED_KEY_PREFIX);
 }
 
 /** The row after a failed attempt: it is tried again with exponential backoff or parked, and never dropped. */

@@ -2,7 +2,7 @@
 // same planner serves the timer routes and transactions.
 
 import { idPlus, utf8Size, UUID_TEXT_SIZE } from '@queen-ts/base';
-import { SEALING, TIMER_STATUS, timerTxn } from '@queen-ts/protocol';
+import { isDefaultPartition, SEALING, TIMER_STATUS, timerTxn } from '@queen-ts/protocol';
 import type {
   EffectOf,
   OutcomeFor,
@@ -23,10 +23,11 @@ import { partitionWork, WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { slabKey } from '../../tables/table-keys.ts';
+import { bindingTask, needsPartition } from '../jobs/submit/task-rules.ts';
 import { chargeMessages, refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { queueHolder } from '../quotas/holders.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
-import { appendMessage, mayFire, postponed, waitingBefore } from './fire.ts';
+import { appendMessage, mayFire, postponed, submitsJob, waitingBefore } from './fire.ts';
 import { isTimerGranted, OTHERS_TIMER } from './granted.ts';
 import { splitError } from './order.ts';
 import { readHead } from './record.ts';
@@ -154,6 +155,8 @@ function refuseSchedules(
     }
     const keyless = missingKey(queue, schedule.sealing);
     if (keyless !== undefined) return { kind: 'refused', ...keyless };
+    if (bindingTask(context, schedule)?.ordered && isDefaultPartition(schedule.partition))
+      return needsPartition(schedule.queue);
     queues.add(schedule.queue);
     bytes += recordSizeMax(schedule, producerSub);
     replacedBytes += old === undefined ? 0 : old.headSize + old.payloadSize;
@@ -226,11 +229,13 @@ function schedule(
   },
 ): void {
   const { state } = context;
-  const { key, queue, record, old } = timer;
-  const firesNow = record.deliverUs <= state.nowUs && mayFire(context);
+  const { key, record, old } = timer;
+  // The command's cost does not cover a job, so that is left to the next entry.
+  const firesNow =
+    record.deliverUs <= state.nowUs && mayFire(context) && !submitsJob(context, timer);
   const earlier = firesNow ? waitingBefore(state, key, record) : undefined;
   let error = earlier && splitError(earlier.lastError).code;
-  if (firesNow) error ??= appendMessage(context, queue, () => record);
+  if (firesNow) error ??= appendMessage(context, timer, () => record);
   if (firesNow && error === undefined) {
     if (old !== undefined) context.emit({ kind: 'timerDelete', key });
     return;

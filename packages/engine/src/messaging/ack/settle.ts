@@ -9,9 +9,10 @@ import { mayConcernJobs } from '../../state/job-hooks.ts';
 import type { CursorMove } from '../../state/job-hooks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
 import { deadLetterCostMax, fileDeadLetter } from '../dead-letters/file.ts';
 import { noteError } from '../delivery-notes/plan.ts';
-import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
+import { pauseAfterFailure, pauseAfterRejection } from '../flow-control/failure-pauses.ts';
 import { countUnstarted, refund } from '../flow-control/refund.ts';
 import { movedTo, NO_ATTEMPT, readCursor, released, withRetries } from '../groups/cursor-row.ts';
 import { passNextSkipped } from '../groups/skipping.ts';
@@ -92,7 +93,7 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
   if (head === Infinity || cursor.leaseToExclusive === 0) {
     return complete(context, cursor, nextBelow(marks, cursor.next, head));
   }
-  const { moved, failures } = examine(settling, cursor, head);
+  const { moved, failures } = examine(context.state, settling, cursor, head);
   const { status } = strongestAt(marks, head);
   const logStart = logStartOf(context, settling);
   const isRetried =
@@ -114,7 +115,8 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
 
 /** The cursor after the completed messages before the head, and the failures that the marks report. */
 function examine(
-  { marks, queue }: Settling,
+  { groups }: State,
+  { marks }: Settling,
   cursor: CursorPutEffect,
   head: number,
 ): { readonly moved: CursorPutEffect; readonly failures: Failures } {
@@ -123,7 +125,7 @@ function examine(
   for (const [offset, { status }] of strongestFrom(marks, head)) {
     if (status === ACK_STATUS.FAILED) offsets.push(offset);
   }
-  return { moved, failures: new Failures(moved, queue.options, offsets) };
+  return { moved, failures: new Failures(moved, groups.get(cursor.group)!.options, offsets) };
 }
 
 /** Moves the cursor past the completed messages, and ends the lease if that is all of it. */
@@ -187,6 +189,7 @@ function passHead(
       fileDeadLetter(context, letter);
     } else if (isFailed || isReported)
       context.jobs.gaveUp({ partition, group, offset }, textOf(item) ?? DEFAULT_ERROR, 0);
+    if (status === ACK_STATUS.DLQ) pauseAfterRejection(context, { partition, group, offset });
     offset = marked + 1;
   }
   const moved = settled(movedTo(cursor, offset));
@@ -235,7 +238,7 @@ export function deadLettersCostMax(context: PlanContext, settling: Settling): nu
   const head = headOf(marks);
   if (head === Infinity) return 0;
   const cursor = readCursor(context.state, cursorRow);
-  const { failures } = examine(settling, cursor, head);
+  const { failures } = examine(context.state, settling, cursor, head);
   const logStart = logStartOf(context, settling);
   const textOf = errorTexts(settling);
   let costBytes = 0;

@@ -9,6 +9,7 @@ import type { State } from '../../state/state.ts';
 
 const CAUSES = {
   failed: 'has used up its retries',
+  rejected: 'has failed its job',
   expired: 'was delivered too often without an ack',
 } as const;
 
@@ -43,6 +44,13 @@ export function pauseAfterFailure(
     return false;
   context.emit({ kind: 'partitionPauseSet', ...change });
   return true;
+}
+
+/** A task's worker rejects the job whose step has used up its retries. That job ends, and the next must not run. */
+export function pauseAfterRejection(context: PlanContext, place: Place): void {
+  const group = context.state.groups.get(place.group)!;
+  if (group.queue.options.pauseOnFailure && group.task?.ordered)
+    pauseAfterFailure(context, place, 'rejected');
 }
 
 /** Ends the pause of the partition at `row` if a failure caused it. Returns whether it did. */

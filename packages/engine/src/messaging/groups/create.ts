@@ -13,6 +13,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
+import { restoreTask } from '../tasks/group.ts';
 
 /** How far in the future a subscription may start, in microseconds: about 70 years. */
 const AHEAD_MAX_US = 2 ** 51;
@@ -80,13 +81,15 @@ export function ensureRegistered(
 ): GroupState {
   const known = queue.groupByName(command.group);
   if (known?.isRegistered === true) return known;
-  return put(context, queue, {
+  const group = put(context, queue, {
     name: command.group,
     known,
     isRegistered: true,
     conflation: command.conflation === true && mayConflate(known),
     start: startOf(command.group, command.subscription, context.state),
   });
+  restoreTask(context, group);
+  return group;
 }
 
 /**

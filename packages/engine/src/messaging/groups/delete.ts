@@ -6,6 +6,7 @@ import { PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { stepOf } from '../../state/step.ts';
+import { taskExpiry } from '../../state/tasks.ts';
 import { partitionsPerStep } from '../../state/work.ts';
 import { forgetSkips } from '../delivery-notes/plan.ts';
 import { clearControl } from '../flow-control/plan.ts';
@@ -37,6 +38,7 @@ export function planDeleteGroup(
     const { cursors, deadLetters } = group;
     const { base } = group.queue;
     if (deadLetters === 0) {
+      if (group.task !== undefined) context.emit(taskExpiry(context.state, base));
       context.emit({ kind: EFFECT.QUEUE_DELETE, queue: group.queue.number });
       context.jobs.queueChanged(group.queue, { cause: 'groupDeleted' });
       context.jobs.queueChanged(base, { cause: 'groupDeleted', group: name });
@@ -118,6 +120,7 @@ function deleteRows(
 /** Returns whether the group was registered. */
 function deleteRegistration(context: PlanContext, group: GroupState): boolean {
   clearControl(context, group);
+  if (group.task !== undefined) context.emit(taskExpiry(context.state, group.queue.base));
   const wasRegistered = group.isRegistered;
   if (group.deadLetters === 0) context.emit({ kind: EFFECT.GROUP_DELETE, group: group.number });
   else {

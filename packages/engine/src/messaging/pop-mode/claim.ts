@@ -287,7 +287,9 @@ function roomFor(
   if (fresh >= state.partitions.tail.get(row)) return none(idle);
   if (visibleTo < 0) return none('window');
   if (visibleTo <= fresh) return none('delayed');
-  const end = claimEnd(state, target, fresh, visibleTo, claiming.messagesLeft);
+  const orderedTo = group.keepsOrder ? endInOrder(state, target, cursorRow, fresh) : Infinity;
+  if (orderedTo <= fresh) return none(idle);
+  const end = claimEnd(state, target, fresh, Math.min(visibleTo, orderedTo), claiming.messagesLeft);
   if (group.consumption.drain !== undefined) return none('draining');
   if (command.autoAck) return { messages, fresh: end - fresh, freshEnd: end, reason: idle };
   if (open >= group.unsettledMax) return none('unsettled_cap');
@@ -298,6 +300,22 @@ function roomFor(
   if (room === 0) return none('node_cap');
   const free = Math.min(group.unsettledMax - open, room);
   return { messages, fresh: Math.min(end - fresh, free), freshEnd: end, reason: idle };
+}
+
+/**
+ * Where the fresh messages end that a task may get which has become ordered. Its older jobs go on side by side, because
+ * one may wait for another. A newer one waits until its partition has no other.
+ */
+function endInOrder(
+  { blocks, handouts, partitions }: State,
+  { group, row }: ClaimTarget,
+  cursorRow: number,
+  fresh: number,
+): number {
+  const sinceUs = group.task!.orderedSinceUs!;
+  if (partitions.lastAppendUs.get(row) < sinceUs) return Infinity;
+  const newFrom = blocks.firstSince(row, sinceUs)?.baseOffset ?? Infinity;
+  return Math.max(newFrom, handouts.open(cursorRow) === 0 ? fresh + 1 : fresh);
 }
 
 /** Whether a worker may join those that hold messages of the partition, under `shareWorkers`. */

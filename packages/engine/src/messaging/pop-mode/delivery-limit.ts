@@ -43,8 +43,8 @@ export function handoutExpiriesLeft({ handouts }: State, group: GroupState, row:
   return Math.max(0, group.deliveryLimit(handouts.failures.get(row)) - handouts.charged.get(row));
 }
 
-function keepsExpiring({ queue }: GroupState, expiries: number): boolean {
-  return queue.options.maxExpiries !== undefined && expiries >= EXPIRIES_BEFORE_SOLO;
+function keepsExpiring({ options }: GroupState, expiries: number): boolean {
+  return options.maxExpiries !== undefined && expiries >= EXPIRIES_BEFORE_SOLO;
 }
 
 /**

@@ -10,7 +10,7 @@ import { waitOf } from '../../state/readiness.ts';
 import { openError } from '../ack/error-text.ts';
 import { fileDeadLetter } from '../dead-letters/file.ts';
 import { deadLetterId } from '../dead-letters/id.ts';
-import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
+import { pauseAfterFailure, pauseAfterRejection } from '../flow-control/failure-pauses.ts';
 import { putHandout, settleHandouts } from '../groups/moves.ts';
 import { batchChargeMax } from './delivery-limit.ts';
 import { readHandout, waiting } from './handout-row.ts';
@@ -76,6 +76,7 @@ export function endMessage(
       details: details.written(),
     });
   } else context.jobs.gaveUp(handout, error, 0);
+  if (reason === END_REASON.REJECTED) pauseAfterRejection(context, handout);
   const exit = isFiled ? EXIT.DEAD_LETTERED : EXIT.DROPPED;
   group.attempts.add(handout.attempt);
   group.count(`${isFiled ? 'dead_lettered' : 'dropped'}:${endReasonName(reason)}`);

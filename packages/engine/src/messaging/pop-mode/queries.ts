@@ -8,7 +8,7 @@ import type {
   ResolvedPopOptions,
 } from '@queen-ts/protocol';
 import { IN_ORDER } from '../../state/queue-state.ts';
-import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import type { GroupState, KnownTask, QueueState } from '../../state/queue-state.ts';
 import { readyUs } from '../../state/readiness.ts';
 import { BLOCK_READ_UNITS, eachPartition, lagSeconds } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -40,6 +40,7 @@ export interface GroupMode {
   readonly consumption: Consumption;
   readonly options: ResolvedPopOptions;
   readonly inFlight: InFlightCounts;
+  readonly task: KnownTask | undefined;
 }
 
 /** Reads how a group consumes; undefined when there is no such queue. The group need not exist. */
@@ -52,13 +53,15 @@ export function* readGroupMode(
   const group = queue.groupByName(at.group);
   const consumption = group?.consumption ?? IN_ORDER;
   const inFlight = yield* countInFlight(view, queue, group);
-  return { consumption, options: resolvePopOptions(consumption.options, queue.options), inFlight };
+  const options = resolvePopOptions(consumption.options, (group ?? queue).options);
+  const task = at.group === TASK_GROUP ? queue.base.task : undefined;
+  return { consumption, options, inFlight, task };
 }
 
 interface QueueSettings extends Pick<ConfigureOutcome, 'queueId' | 'options'> {
   readonly isReader: boolean;
-  /** Whether it has groups or messages that belong to no task. */
   readonly hasOtherUse: boolean;
+  readonly task: KnownTask | undefined;
 }
 
 /** The id and the options of a queue; undefined when there is none. */
@@ -69,11 +72,17 @@ export function* readQueueSettings(
   if (view.spend(1)) yield;
   const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
+  const { id: queueId, options, isReader, task } = queue;
+  return { queueId, options, isReader, hasOtherUse: hasOtherUse(queue), task };
+}
+
+/** Whether a queue has groups or messages that belong to no task. */
+export function hasOtherUse(queue: QueueState): boolean {
   const groups = queue.groups.filter((it) => it.isRegistered || it.cursors > 0);
-  const hasOtherUse =
+  return (
     groups.some((it) => it.name !== TASK_GROUP) ||
-    (groups.length === 0 && queue.retainedMessages > 0 && queue.jobCount === 0);
-  return { queueId: queue.id, options: queue.options, isReader: queue.isReader, hasOtherUse };
+    (groups.length === 0 && queue.retainedMessages > 0 && queue.jobCount === 0)
+  );
 }
 
 function* countInFlight(

@@ -241,7 +241,7 @@ function fail(
     failures,
     nowUs: state.nowUs,
   };
-  const waitMs = delayMs >= 0 ? delayMs : backoffOf(backoffMs, group.queue.options, failure);
+  const waitMs = delayMs >= 0 ? delayMs : backoffOf(backoffMs, group.options, failure);
   const visibleUs = state.nowUs + waitMs * US_PER_MS;
   putHandout(context, { ...handout, failures, error, ...waiting(visibleUs) });
   outcome.results[item] = SETTLED_AS.RETRY_SCHEDULED;

@@ -23,7 +23,7 @@ export function withAttempts(state: State, outcome: PopOutcome): PopOutcome {
     if (group?.queue.name !== claim.queue) {
       group = state.queueOf(partitions.numbers.get(partitionNumber))!.groupByName(outcome.group)!;
     }
-    const { retryLimit, maxDeliveries } = handouts ? group.popOptions : group.queue.options;
+    const { retryLimit, maxDeliveries } = handouts ? group.popOptions : group.options;
     const isRepeat = handouts?.attempts.some((it) => it > 1) ?? claim.deliveryAttempt > 1;
     // A message that failed in the same ack as a dead letter before it comes back as a first delivery.
     const hasRecord =
@@ -102,7 +102,7 @@ function attemptsOf(
     });
   }
   const cursor = readCursor(state, cursorOf(state, group, claim));
-  const failures = new Failures(cursor, group.queue.options, offsets);
+  const failures = new Failures(cursor, group.options, offsets);
   return (i) => ({
     attempt: failures.before(offsets[i]!) + 1,
     isLastAttempt: failures.isLast(offsets[i]!),

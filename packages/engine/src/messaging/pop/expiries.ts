@@ -46,21 +46,20 @@ export function mustBeAlone(
 ): boolean {
   const expiries = expiriesAt(cursor, offset) + uncounted;
   if (expiries === 0) return false;
-  if (expiries >= EXPIRIES_BEFORE_SOLO && group.queue.options.maxExpiries !== undefined)
-    return true;
+  if (expiries >= EXPIRIES_BEFORE_SOLO && group.options.maxExpiries !== undefined) return true;
   return expiriesLeft(group, cursor, offset) <= uncounted;
 }
 
 /** How many more expired leases the message survives. */
 export function expiriesLeft(group: GroupState, cursor: CursorPutEffect, offset: number): number {
-  const { maxDeliveries = Infinity, maxExpiries = Infinity } = group.queue.options;
+  const { maxDeliveries = Infinity, maxExpiries = Infinity } = group.options;
   const limit = Math.min(maxExpiries, maxDeliveries - failuresAt(cursor, offset));
   return Math.max(0, limit - expiriesAt(cursor, offset) - 1);
 }
 
 /** The option whose limit the message reaches if its lease expires once more. */
 function limitReached(
-  { queue: { options } }: GroupState,
+  { options }: GroupState,
   cursor: CursorPutEffect,
   offset: number,
 ): 'maxDeliveries' | 'maxExpiries' | undefined {
@@ -80,7 +79,7 @@ export function markSoloLease(context: PlanContext, cursorRow: number): void {
  * message up, or pauses the partition. Returns whether it counted one.
  */
 export function countExpiry(context: PlanContext, group: GroupState, cursorRow: number): boolean {
-  if (!group.queue.countsExpiries || cursorRow === 0 || !context.state.cursors.hasLease(cursorRow))
+  if (!group.countsExpiries || cursorRow === 0 || !context.state.cursors.hasLease(cursorRow))
     return false;
   endExpiredLease(context, group, cursorRow);
   return true;
@@ -110,7 +109,8 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
   if (context.state.skips.isSkipped({ group, row }, offset)) return putCursor(context, cursor);
   const retryCount = failuresAt(cursor, offset);
   const deliveries = expiriesAt(cursor, offset) + retryCount + 1;
-  const { keepsDeadLetters, options } = group.queue;
+  const { options } = group;
+  const { keepsDeadLetters } = group.queue;
   const limit = offset < logStart ? undefined : limitReached(group, cursor, offset);
   // A dead letter copies its message. On a full disk the message is delivered again instead.
   if (limit === undefined || options.pauseOnFailure || (keepsDeadLetters && !context.mayFile)) {
@@ -140,11 +140,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
  * With `maxExpiries`, the end of the wait after a lease that expired alone; else 0. Without the wait, an outage
  * that crashes every worker would use up the limit.
  */
-function backoffEndUs(
-  { queue: { options } }: GroupState,
-  expired: CursorPutEffect,
-  offset: number,
-): number {
+function backoffEndUs({ options }: GroupState, expired: CursorPutEffect, offset: number): number {
   const failures = expiriesAt(expired, offset) + 1;
   // The first expiry is often a restart.
   if (options.maxExpiries === undefined || failures < EXPIRIES_BEFORE_SOLO) return 0;

@@ -36,7 +36,7 @@ export function noteLimited(
   group: GroupState,
   row: number,
 ): void {
-  if (!group.queue.countsExpiries) return;
+  if (!group.countsExpiries) return;
   claiming.limited = { cursorRow: state.cursors.find(row, group.number), handoutRow: 0 };
 }
 

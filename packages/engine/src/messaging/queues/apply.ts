@@ -10,6 +10,7 @@ import { QueueState } from '../../state/queue-state.ts';
 import { restartWalks } from '../../state/readiness.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
+import { Tasks } from '../../state/tasks.ts';
 
 /** Creates a queue, or replaces the options of one. */
 export function applyQueuePut(state: State, effect: QueuePutEffect): void {
@@ -54,6 +55,7 @@ function waitsOf({ delayUs, windowUs, windowMaxUs }: QueueState): string {
 /** Makes a queue visible by its name and labels. */
 export function publishQueue(state: State, queue: QueueState): void {
   state.tenants.add(queue);
+  queue.task = state.feature(Tasks).get(queue.tenant, queue.key);
   state.labels.add(queue);
   state.dedup.addQueue(queue);
   checkJobLimit(state, queue);

@@ -1,13 +1,21 @@
 // Creates queues implicitly, on first use.
 
-import { EFFECT, implicitQueueOptions, patchQueueOptions, tenantField } from '@queen-ts/protocol';
+import {
+  CONFIGURED_QUEUE_DEFAULTS,
+  EFFECT,
+  implicitQueueOptions,
+  patchQueueOptions,
+  tenantField,
+} from '@queen-ts/protocol';
 import type { Id128, QueueOptions, Refused } from '@queen-ts/protocol';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
+import { taskNamed } from '../../state/tasks.ts';
 import { namedBytes } from '../../state/tenancy/object-bytes.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
+import { newTaskQueue } from '../tasks/group.ts';
 
 /** The refusal of a request that would create a queue beyond the tenant's quota or the cluster's limit. */
 export function refuseNewQueue(context: PlanContext, name: string): Refused | undefined {
@@ -56,6 +64,7 @@ export function ensureQueue(context: PlanContext, name: string): QueueState {
   const { state, scope } = context;
   const known = scope.queueNamed(name);
   if (known !== undefined) return known;
+  const task = taskNamed(context, name, undefined);
   context.emit({
     kind: EFFECT.QUEUE_PUT,
     queue: state.nextQueue,
@@ -63,7 +72,9 @@ export function ensureQueue(context: PlanContext, name: string): QueueState {
     name,
     id: implicitQueueId(state),
     createdUs: state.nowUs,
-    options: withDefaultPreset(context, implicitQueueOptions(name)),
+    options: task
+      ? patchQueueOptions(CONFIGURED_QUEUE_DEFAULTS, newTaskQueue(task))
+      : withDefaultPreset(context, implicitQueueOptions(name)),
   });
   return scope.queueNamed(name)!;
 }

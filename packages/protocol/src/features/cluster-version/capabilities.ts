@@ -111,7 +111,7 @@ const BASE_CAPABILITIES = [
  * The capabilities that need a cluster version above {@link CLUSTER_VERSION_MIN}, with that version. When the
  * minimum reaches an entry, move it to the end of the list above and delete its gates.
  */
-export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = {};
+export const CAPABILITY_VERSIONS: Readonly<Record<string, number>> = { taskDefinitions: 9 };
 
 /** The lowest cluster version at which a capability may be used. */
 export function versionOfCapability(name: string): number {

@@ -31,6 +31,12 @@ export interface JobItem extends SentMessage {
   readonly ifIndependent?: true;
   /** A child whose partition the leader may choose. */
   readonly isUnplaced?: true;
+  /** Its submit has named no partition, which an ordered task refuses. */
+  readonly lacksPartition?: true;
+  /** It needs no key although its task is debounced. */
+  readonly skipsDebounce?: true;
+  /** In place of the deadline of its task or queue. */
+  readonly deadlineSeconds?: number;
   readonly ttlSeconds: number;
   readonly keepSeconds: number;
   /** Whether its submit has named either. If not, its queue may have another default. */

@@ -59,6 +59,7 @@ export class JobPattern {
       if (id === undefined || id === 'counts' || id === 'read') return undefined;
     }
     if (!this.#isSame(spans, this.#partition)) {
+      if (this.#item.lacksPartition) return undefined;
       partition = this.#nameIn(spans, this.#partition, PARTITION_BYTES, PARTITION_SIZE_MAX);
       if (partition === undefined || !this.#fits(partition)) return undefined;
     }

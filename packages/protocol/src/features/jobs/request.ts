@@ -45,6 +45,8 @@ const FIELDS = new FieldNames([
   'dependsOn',
   'missingDependency',
   'ifIndependent',
+  'debounce',
+  'deadlineSeconds',
   'ttlSeconds',
   'keepSeconds',
   'priority',
@@ -165,7 +167,7 @@ export function readSources(
     try {
       const item = readItem(sent, context);
       // The follow-ups of other parents merge into a child only in the same partition.
-      const isUnplaced = name === 'children' && !item.followUp && !textIn(sent, 'partition');
+      const isUnplaced = name === 'children' && !item.followUp && item.lacksPartition;
       items.push(isUnplaced ? { ...item, isUnplaced } : item);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
@@ -181,7 +183,8 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   const queue = textIn(sent, 'queue');
   if (queue === undefined) throw bad('queue is missing: send the name of a queue');
   const priority = priorityOf(sent) ?? (sent.has('priority') ? 0 : undefined);
-  const partition = textIn(sent, 'partition') ?? defaultPartition(priority);
+  const named = textIn(sent, 'partition');
+  const partition = named ?? defaultPartition(priority);
   const group = textIn(sent, 'group');
   const tooLong = nameBudgetError({
     tenant: utf8Size(context.tenant),
@@ -198,6 +201,7 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   if (payload === undefined) throw bad('payload is missing: send any JSON value');
   const delayUs = delayIn(sent, context);
   const dependsOn = dependenciesIn(sent);
+  const deadlineSeconds = secondsIn(sent, 'deadlineSeconds');
   return {
     id,
     queue,
@@ -212,6 +216,9 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
     dependsOn,
     ...missingDependencyIn(sent),
     ...ifIndependentIn(sent),
+    ...(named === undefined && { lacksPartition: true }),
+    ...debounceIn(sent),
+    ...(deadlineSeconds !== undefined && { deadlineSeconds }),
     ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? JOB_LIFETIMES.ttlSeconds,
     keepSeconds: secondsIn(sent, 'keepSeconds') ?? JOB_LIFETIMES.keepSeconds,
     ...((sent.has('ttlSeconds') || sent.has('keepSeconds')) && { hasOwnLifetime: true }),
@@ -288,6 +295,12 @@ function ifIndependentIn(sent: Sent): Pick<JobItem, 'ifIndependent'> | undefined
   const ifIndependent = readBoolean(sent.get('ifIndependent') ?? false);
   if (ifIndependent === undefined) throw bad('ifIndependent must be true or false');
   return ifIndependent ? { ifIndependent } : undefined;
+}
+
+function debounceIn(sent: Sent): Pick<JobItem, 'skipsDebounce'> | undefined {
+  const debounce = readBoolean(sent.get('debounce') ?? true);
+  if (debounce === undefined) throw bad('debounce must be true or false');
+  return debounce ? undefined : { skipsDebounce: true };
 }
 
 function followUpIn(

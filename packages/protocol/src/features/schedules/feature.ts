@@ -125,6 +125,8 @@ export interface PutScheduleCommand {
   readonly definition: ScheduleDefinition & {
     readonly skipIfUnfinished?: true;
     readonly submitsJob?: true;
+    /** The request has named none, which an ordered task refuses. */
+    readonly lacksPartition?: true;
   };
   readonly sealing: Sealing;
 }

@@ -77,9 +77,10 @@ export function parseSchedule(
 function readDestination(
   sent: Body,
   context: ScheduleContext,
-): Pick<ScheduleDefinition, 'queue' | 'partition'> {
+): Pick<PutScheduleCommand['definition'], 'queue' | 'partition' | 'lacksPartition'> {
   const queue = requiredText(sent.get('queue'), 'queue', Infinity);
-  const partition = optionalText(sent.get('partition'), 'partition', Infinity) ?? context.partition;
+  const named = optionalText(sent.get('partition'), 'partition', Infinity);
+  const partition = named ?? context.partition;
   const tooLong = nameBudgetError({
     tenant: utf8Size(context.tenant),
     queue: utf8Size(queue),
@@ -87,7 +88,7 @@ function readDestination(
     group: 0,
   });
   if (tooLong !== undefined) throw new BrokerError('name_too_long', tooLong);
-  return { queue, partition };
+  return { queue, partition, ...(named === undefined && { lacksPartition: true }) };
 }
 
 function readTiming(sent: Body): ScheduleTiming {

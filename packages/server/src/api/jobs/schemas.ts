@@ -56,6 +56,15 @@ export const JobSubmission = z.object({
     .boolean()
     .nullish()
     .describe('Refuses the job unless its `group` is in pop mode.'),
+  debounce: z
+    .boolean()
+    .nullish()
+    .describe('With false, the job of a debounced task needs no `key`, and runs by itself.'),
+  deadlineSeconds: z
+    .int()
+    .min(1)
+    .nullish()
+    .describe('Cancels the job this long after it became due. Default: that of its task or queue.'),
   missingDependency: z
     .enum(['refuse', 'fail'])
     .nullish()

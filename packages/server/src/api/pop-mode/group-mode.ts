@@ -155,7 +155,7 @@ function refuseFieldsInQuery(exchange: Exchange): void {
 
 export function showGroupMode(
   { queue, group }: Place,
-  { consumption, options, inFlight }: GroupMode,
+  { consumption, options, inFlight, task }: GroupMode,
   previousMode: Mode['previousMode'],
   calendar: Calendar,
 ): Mode {
@@ -173,6 +173,13 @@ export function showGroupMode(
     options,
     ownOptions: consumption.options,
     unsettledLimit: consumption.options.maxUnsettled ?? null,
+    task: task && {
+      ordered: task.ordered,
+      debounce: task.debounce,
+      checksResults: task.checksResults,
+      ...task.options,
+      provisional: task.isProvisional,
+    },
   };
 }
 

@@ -126,9 +126,11 @@ export const POP_MODE_API = feature({ section: 'Consumer groups', scope: 'tenant
     on: 'PUT /api/v1/task-queues/:queue',
     id: 'declareTask',
     role: 'read-write',
+    openTo: 'clients',
     input: { createsNames: true },
-    summary: 'Gives the queue of a task its options, and its group `tasks` its mode.',
-    description: 'A worker may do that, because it ends no lease and changes no other group.',
+    summary: 'Stores the definition of a task, and gives its group `tasks` its mode.',
+    description:
+      'A worker may do that, because it ends no lease and changes no other group. A key or client token may store the first definition, and replace none.',
     body: takes(schemas.TaskQueueBody, {
       independent: { ordered: false, options: { retryLimit: 5 } },
     }),
@@ -139,7 +141,7 @@ export const POP_MODE_API = feature({ section: 'Consumer groups', scope: 'tenant
         'The queue exists.',
       ),
     },
-    errors: [...NEW_QUEUE_ERRORS, 'reading_queue'],
+    errors: [...NEW_QUEUE_ERRORS, 'reading_queue', 'task_conflict', 'state_full'],
     handle: declareTask,
   }),
   route({

@@ -88,9 +88,20 @@ export const ModeBody = z.object({
   dryRun: z.boolean().nullish(),
 });
 
+/** Ten years. */
+const DebounceMs = z.int().min(1).max(315_360_000_000);
+
 /** `PUT /task-queues/:queue`. */
 export const TaskQueueBody = z.object({
   ordered: z.boolean(),
+  debounce: z
+    .object({ waitMs: DebounceMs, atMostMs: DebounceMs.nullish() })
+    .nullish()
+    .describe('Each job then needs a `key`, and waits this long for a newer one with that key.'),
+  checksResults: z
+    .boolean()
+    .nullish()
+    .describe('The worker stores what a schema has made of the result. Default: `durableSteps`.'),
   options: QueueOptionsPatch.pick({
     retryLimit: true,
     backoffMs: true,
@@ -100,7 +111,10 @@ export const TaskQueueBody = z.object({
     durableSteps: true,
   } as never).nullish(),
   ifMissing: z.boolean().nullish().describe('Leaves a queue that exists as it is.'),
-  queueId: z.string().nullish().describe('Leaves the queue as it is if it still has this id.'),
+  queueId: z
+    .string()
+    .nullish()
+    .describe('From a worker that runs: leaves a stored definition as it is.'),
   retryMode: z.boolean().nullish().describe('Sets the mode of a queue that is left as it is.'),
 });
 
@@ -109,6 +123,7 @@ export const TaskQueue = z.object({
   queueId: z.string(),
   leaseTime: z.number(),
   isSettled: z.boolean().describe('False while jobs in flight keep the group from its mode.'),
+  checksResults: z.boolean().optional().describe('As stored, if the queue was left as it is.'),
   problem: z.string().optional().describe('Why the group does not have its mode.'),
 });
 
@@ -144,6 +159,21 @@ export const ModeAnswer = z
       .describe(
         'The `maxUnsettled` that is in force, or null. `options` has a number even if none was set.',
       ),
+    task: z
+      .object({
+        ordered: z.boolean(),
+        debounce: z.object({ waitMs: Count, atMostMs: Count.optional() }).optional(),
+        checksResults: z.boolean(),
+        retryLimit: z.int(),
+        backoffMs: z.array(Count).optional(),
+        backoffJitterPercent: Count.optional(),
+        jobDeadlineSeconds: Count.optional(),
+        jobKeepSeconds: Count.optional(),
+        durableSteps: z.boolean().optional(),
+        provisional: z.boolean().describe('A submitter has stored it, and no worker yet.'),
+      })
+      .optional()
+      .describe('For the group `tasks`: the stored definition of its task.'),
   })
   .describe('The mode of a group.');
 

@@ -37,6 +37,7 @@ import { Jobs } from '../records/state.ts';
 import { Submitter, jobOfAlias } from './names.ts';
 import { Submission } from './submit.ts';
 import type { Found } from './submit.ts';
+import { bindingTask, refuseForTask, withDebounce } from './task-rules.ts';
 
 /** What a side row takes beside its tenant and value. */
 const SIDE_BYTES = 48;
@@ -66,10 +67,11 @@ export function planJobs(context: PlanContext, command: JobsCommand): JobsOutcom
  */
 export function prepareJobs(
   context: PlanContext,
-  command: JobsCommand,
+  sent: JobsCommand,
   transaction?: TransactionCommand,
   rank?: number,
 ): PreparedRider<JobsOutcome> | Refused {
+  const command = withDebounce(context, sent);
   const admission = new Admission(context, command, transaction);
   const { isAtomic } = admission;
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
@@ -194,10 +196,12 @@ class Admission {
       const queue = scope.queueNamed(item.queue);
       // The push of any other job finds a duplicate in time, without a second look-up.
       const checksId = this.isAtomic || mayBeHeld(item);
+      const task = bindingTask(this.#context, item);
       const refusal =
         (checksId ? refuseRememberedId(this.#context, item, id) : undefined) ??
         this.#refuseWait(position, item) ??
-        (item.ifIndependent && refuseOrdered(item, queue)) ??
+        (task && refuseForTask(task, item)) ??
+        (task?.ordered === false ? undefined : item.ifIndependent && refuseOrdered(item, queue)) ??
         this.#refuseQueue(item, queue) ??
         this.#reserve(item, queue);
       if (refusal !== undefined) return refusal;

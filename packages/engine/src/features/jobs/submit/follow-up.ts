@@ -66,7 +66,7 @@ export function followUp(
   if (item.delayUs > 0 || job.dueUs > nowUs) {
     const latestUs = Math.max(nowUs, job.submittedUs + (item.delayUsMax ?? Infinity));
     const dueUs = item.delayUs && Math.min(nowUs + item.delayUs, latestUs);
-    const endByUs = endByUsOf(context.scope.queueNamed(job.queue), dueUs || nowUs);
+    const endByUs = endByUsOf(context.scope.queueNamed(job.queue), dueUs || nowUs, item);
     return { merged: raise(context, job, { kind: 'rescheduled', priority, dueUs, endByUs }) };
   }
   if ((priority ?? 0) === priorityOfJob(job)) return { merged: job };

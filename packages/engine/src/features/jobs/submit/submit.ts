@@ -35,6 +35,7 @@ import { Jobs } from '../records/state.ts';
 import { CatchUp } from '../catch-up.ts';
 import { aliasOf, jobOfAlias, mergedKey } from './names.ts';
 import type { Submitter } from './names.ts';
+import { lifetimesOf } from './task-rules.ts';
 
 /** How long the repeat of a merged follow-up is recognised. It must not replace a newer payload. */
 const MERGED_ID_US = 600_000_000;
@@ -131,10 +132,10 @@ export class Submission {
       (after === undefined ? 0 : JOB_FLAG.FOLLOW_UP) |
       (this.#command.calls === undefined ? 0 : JOB_FLAG.CALLED) |
       flagsWithPriority(0, item.priority);
-    const { jobKeepSeconds } = queue.options;
+    const { jobKeepSeconds } = lifetimesOf(queue, item.group);
     if (jobKeepSeconds && !item.hasOwnLifetime)
       draft.keepSeconds = draft.ttlSeconds = jobKeepSeconds;
-    draft.endByUs = endByUsOf(queue, state.nowUs + item.delayUs);
+    draft.endByUs = endByUsOf(queue, state.nowUs + item.delayUs, item);
     draft.submitter = this.#submitter.hash;
     draft.parent = this.#parent?.serial ?? 0;
     draft.parentStep = this.#parent?.step ?? 0;

@@ -60,7 +60,7 @@ export function moveWaiting(context: PlanContext, row: number): boolean {
 /** The waiting job at a group's cursor and its offset, if only it keeps completed messages beyond their time. */
 function keeperOf(state: State, { group, row }: GroupAt): [Job, number] | undefined {
   const { blocks, cursors, handouts, partitions, nowUs } = state;
-  if (!group.isPopMode || group.heldHandouts === 0) return undefined;
+  if (group.keepsOrder || group.heldHandouts === 0) return undefined;
   const cursorRow = cursors.find(row, group.number);
   const first = handouts.first(cursorRow);
   if (first === 0 || !handouts.isStopped(first)) return undefined;
