@@ -237,6 +237,7 @@ export {
 } from './features/ephemeral/responses.ts';
 export type { EntityCounts } from './features/erasure/feature.ts';
 export { FEATURE_KINDS } from './features/feature-records.ts';
+export { TASK_OPTION_NAMES, taskOptionsOf, type TaskDefinition } from './features/tasks/feature.ts';
 export type { Priority } from './features/feature.ts';
 export {
   isJobId,

@@ -81,7 +81,7 @@ test.for(Object.keys(KNOWN).flatMap((what) => ['catch', 'undo'].map((style) => [
   async ([what, style]) => {
     const [body, scenario, withCatch, withUndo = withCatch] = KNOWN[what];
     const played = await play(product, { disturbances: [], ...scenario, program: { style, body } });
-    expect(played).toMatchObject({ faults: [], state: style === 'undo' ? withUndo : withCatch });
+    expect(played, JSON.stringify(played)).toMatchObject({ faults: [], state: style === 'undo' ? withUndo : withCatch });
   },
 );
 

@@ -78,6 +78,8 @@ export interface Entry extends Draft {
   readonly code?: string;
   /** The child of this call has no owner, so nobody cancels it. */
   readonly shared?: true;
+  /** The child has completed, but its result is lost. */
+  readonly completed?: true;
   /** The retry drops the steps that have blocked the job. */
   readonly force?: true;
   /** Written by release 0.7.0: the wait takes no event, and puts back the one that it has. */

@@ -329,7 +329,7 @@ export class History {
       // The code has ended, so it has not seen this failure.
       if (entry.state === 'failed') this.#failedSteps?.push(record.name);
       if (error === undefined) record.cancellation = undefined;
-      if (error === undefined && record.entry.undo) this.#owe(record);
+      if ((error === undefined || entry.completed) && record.entry.undo) this.#owe(record);
       this.#end(record, entry, entry.result, record.cancellation?.error ?? error);
     }
   }

@@ -1,116 +1,163 @@
-// Checks the input of a job once. The history keeps what the schema has changed, so a replay needs no schema.
+// Checks the input of a job, and fills in what its schema generates, so that every later check gives the same value.
 
-import { NonRetryableError } from '../../consume/failure.ts';
-import { QueenError } from '../../errors.ts';
-import type { StandardSchema } from '../../input/schema.ts';
-import { parseWith } from './definition.ts';
-import type { Draft, InputChange } from './entries.ts';
+import { parseExact, stringifyExact } from '../../input/exact-json.ts';
+import { invalidPayload } from '../../input/schema.ts';
+import type { SchemaResult, StandardSchema } from '../../input/schema.ts';
+import { encodePayload } from '../../produce/items.ts';
 
-/** With more changes than this, each replay parses the input again. */
-const CHANGES_LENGTH_MAX = 64 * 1024;
+/** How many members are tried one by one, if the schema refuses them together. */
+const TRIES_MAX = 32;
 
-/** The entry for an input. */
-export interface InputNote {
-  readonly draft: Draft;
-  readonly text: string;
-  /** Whether the schema has generated a value, which must be stored before a step can use it. */
-  readonly isUrgent: boolean;
+type Parse = (text: string) => unknown;
+type Members = Record<string | number, unknown>;
+type Path = readonly (string | number)[];
+
+/** The same member in all items of a list: where the input lacks it, and the JSON that the output has there. */
+type Gap = { readonly path: Path; readonly json: string }[];
+
+/** Yields what the schema returns, and gets it back awaited. */
+type Checking<T> = Generator<unknown, T, SchemaResult<unknown>>;
+
+export interface CheckedInput {
+  /** Undefined if the input is missing. */
+  readonly payload: string | undefined;
+  /** What the task's code gets. */
+  readonly value: unknown;
 }
 
-type Members = Record<string, unknown>;
+/** Throws `invalid_payload`, and returns a promise only if the schema does. */
+export function checkInput(
+  schema: StandardSchema | undefined,
+  input: unknown,
+  parse: Parse,
+): CheckedInput | Promise<CheckedInput> {
+  const payload = input === undefined ? undefined : encodePayload(input);
+  if (schema === undefined) return { payload, value: input };
+  const checking = check(schema, payload, parse);
+  return drive(checking, checking.next());
+}
 
-/** Throws a NonRetryableError for a value that does not fit. A validator that throws may work next time. */
-export async function check(
-  what: string,
+function drive<T>(checking: Checking<T>, first: IteratorResult<unknown, T>): T | Promise<T> {
+  let step = first;
+  while (!step.done) {
+    const result = step.value as SchemaResult<unknown> | PromiseLike<SchemaResult<unknown>>;
+    if ('then' in result)
+      return Promise.resolve(result).then(
+        (it) => drive(checking, checking.next(it)),
+        (error: unknown) => drive(checking, checking.throw(error)),
+      );
+    step = checking.next(result);
+  }
+  return step.value;
+}
+
+function* check(
   schema: StandardSchema,
-  value: unknown,
-): Promise<unknown> {
+  payload: string | undefined,
+  parse: Parse,
+): Checking<CheckedInput> {
+  const given = rootOf(payload, parse);
+  const result = yield schema['~standard'].validate(given[0]);
+  if (result.issues) throw invalidPayload(result.issues);
+  const { value } = result;
+  // A schema that returns its argument may have changed it.
+  const gaps = gapsOf(value === given[0] ? rootOf(payload, parse) : given, value);
+  if (gaps.length === 0) return { payload, value };
+  const attempt = (some: Gap[]) => fitting(schema, rootOf(payload, parse), some, parse);
+  let kept = yield* attempt(gaps);
+  if (kept === undefined) {
+    kept = [];
+    if (gaps.length > 1)
+      for (const gap of gaps.slice(0, TRIES_MAX)) kept.push(...((yield* attempt([gap])) ?? []));
+  }
+  const isUntried = kept.length > 0 && kept.length < gaps.length;
+  if (kept.length === 0 || (isUntried && (yield* attempt(kept))?.length !== kept.length))
+    return { payload, value };
+  const root = rootOf(payload, parseExact);
+  for (const { path, json } of kept.flat()) define(root, path, plain(parseExact(json)));
+  return { payload: encodePayload(root[0]), value };
+}
+
+/**
+ * The gaps whose values the schema reads, and gives back unchanged. The others come from a transform. Undefined if it
+ * refuses the input with these values.
+ */
+function* fitting(
+  schema: StandardSchema,
+  root: Members,
+  gaps: Gap[],
+  parse: Parse,
+): Checking<Gap[] | undefined> {
+  const read = new Set<Gap>();
+  for (const gap of gaps)
+    for (const { path, json } of gap) {
+      let value = parse(json);
+      const get = (): unknown => (read.add(gap), value);
+      define(root, path, { get, set: (it: unknown) => void (value = it) });
+    }
   try {
-    return await parseWith(schema, value);
-  } catch (cause) {
-    if (!(cause instanceof QueenError) || cause.code !== 'invalid_payload') throw cause;
-    const message = `the ${what} does not fit the task's schema: ${cause.message}`;
-    throw Object.assign(new NonRetryableError(message), { code: cause.code });
+    const result = yield schema['~standard'].validate(root[0]);
+    if (result.issues) return undefined;
+    const output = { 0: result.value };
+    const taken = gaps.filter((gap) => read.has(gap));
+    return taken.filter((gap) => gap.every(({ path, json }) => jsonOf(at(output, path)) === json));
+  } catch {
+    return undefined;
   }
 }
 
-/** What turns `given` into `parsed`. */
-export function noteOf(given: unknown, parsed: unknown): InputNote {
-  const changes: InputChange[] = [];
-  let isUrgent = false;
-  // False for a value that the history cannot hold.
-  const compare = (before: unknown, after: unknown, path: string[]): boolean => {
-    if (before === after) return true;
-    isUrgent ||= before === undefined || before === null;
-    if (after === undefined) return changes.push([path]) > 0;
-    if (after instanceof Date) return changes.push([path, after.getTime(), 'Date']) > 0;
-    if (typeof after === 'bigint') return changes.push([path, String(after), 'bigint']) > 0;
-    if (!isContainer(after)) return isScalar(after) && changes.push([path, after]) > 0;
-    const isAlike =
-      isContainer(before) &&
-      Array.isArray(before) === Array.isArray(after) &&
-      (!Array.isArray(after) || before.length === after.length);
-    if (!isAlike) changes.push([path, Array.isArray(after) ? [] : {}]);
-    const old = isAlike ? before : {};
-    const keys = new Set([...Object.keys(old), ...Object.keys(after)]);
-    // A cycle ends at the depth.
-    return (
-      path.length < 100 &&
-      keys.values().every((key) => compare(ownOf(old, key), ownOf(after, key), [...path, key]))
-    );
+/** The input as member 0, so that a missing one is a gap like any other. */
+function rootOf(payload: string | undefined, parse: Parse): Members {
+  return payload === undefined ? {} : { 0: parse(payload) };
+}
+
+function gapsOf(root: Members, value: unknown): Gap[] {
+  const gaps = new Map<string, Gap>();
+  const path: (string | number)[] = [];
+  const visit = (input: unknown, output: unknown): void => {
+    if (!isObject(input) || !isObject(output)) return;
+    const isList = Array.isArray(input);
+    if (isList ? input.length !== output['length'] : Array.isArray(output)) return;
+    for (const key of isList ? input.keys() : Object.keys(output)) {
+      path.push(key);
+      const isGiven = Object.hasOwn(input, key);
+      if (isGiven) visit(input[key], output[key]);
+      const json = isGiven ? undefined : jsonOf(output[key]);
+      if (json !== undefined) {
+        const name = JSON.stringify(path.filter((it) => typeof it === 'string'));
+        if (!gaps.has(name)) gaps.set(name, []);
+        gaps.get(name)!.push({ path: [...path], json });
+      }
+      path.pop();
+    }
   };
-  const json = compare(given, parsed, []) ? JSON.stringify(changes) : undefined;
-  if (json === undefined || json.length > CHANGES_LENGTH_MAX)
-    return { draft: { kind: 'input' }, text: '{"kind":"input"}', isUrgent: false };
-  const text = `{"kind":"input","changes":${json}}`;
-  return { draft: { kind: 'input', changes }, text, isUrgent };
+  visit(root, { 0: value });
+  return [...gaps.values()];
 }
 
-/** It changes `given`. */
-export function withChanges(given: unknown, changes: readonly InputChange[]): unknown {
-  const root: Members = { input: given };
-  for (const [path, stored, type] of changes) {
-    const keys = ['input', ...path];
-    const key = keys.pop()!;
-    const parent = keys.reduce((it, next) => ownOf(it, next) as Members, root);
-    const value =
-      type === 'Date'
-        ? new Date((stored as number | null) ?? NaN)
-        : type === 'bigint'
-          ? BigInt(stored as string)
-          : copyOf(stored);
-    if (stored === undefined) Reflect.deleteProperty(parent, key);
-    else Object.defineProperty(parent, key, { value, ...PLAIN });
+function isObject(value: unknown): value is Members {
+  return typeof value === 'object' && value !== null;
+}
+
+/** Undefined for what JSON cannot hold. */
+export function jsonOf(value: unknown): string | undefined {
+  try {
+    return stringifyExact(value);
+  } catch {
+    return undefined;
   }
-  return root.input;
 }
 
-/** An assignment would treat `__proto__` in another way. */
-const PLAIN = { writable: true, enumerable: true, configurable: true };
-
-/** It shares the instances that `parseJson` has made, which `structuredClone` would refuse or strip of their methods. */
-export function copyOf(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(copyOf);
-  if (!isContainer(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, it]) => [key, copyOf(it)]));
+function at(root: Members, path: Path): unknown {
+  return path.reduce<unknown>((it, key) => (isObject(it) ? it[key] : undefined), root);
 }
 
-function ownOf(members: Members, key: string): unknown {
-  return Object.hasOwn(members, key) ? members[key] : undefined;
+function plain(value: unknown): PropertyDescriptor {
+  return { value, writable: true };
 }
 
-function isContainer(value: unknown): value is Members {
-  if (typeof value !== 'object' || value === null) return false;
-  return Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
-}
-
-function isScalar(value: unknown): boolean {
-  const type = typeof value;
-  return (
-    value === null ||
-    type === 'string' ||
-    type === 'boolean' ||
-    Number.isSafeInteger(value) ||
-    (Number.isFinite(value) && !Number.isInteger(value))
-  );
+function define(root: Members, path: Path, member: PropertyDescriptor): void {
+  const owner = at(root, path.slice(0, -1));
+  if (isObject(owner))
+    Object.defineProperty(owner, path.at(-1)!, { ...member, enumerable: true, configurable: true });
 }

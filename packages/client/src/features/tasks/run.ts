@@ -18,8 +18,8 @@ import type { Definition } from './definition.ts';
 import { afterHang, jobEnded, nextAction } from './ending.ts';
 import type { Action, Outcome } from './ending.ts';
 import type { Draft, StepKind } from './entries.ts';
-import { check, copyOf, noteOf, withChanges } from './input.ts';
-import type { InputNote } from './input.ts';
+import { check, copyOf, noteOf, withChanges } from './stored-input.ts';
+import type { InputNote } from './stored-input.ts';
 import { Journal } from './journal.ts';
 import type { Writing } from './journal.ts';
 import type { DeliveredJob, Exchanged, Port, Refusal, Runtime } from './port.ts';
@@ -129,6 +129,7 @@ export class Run implements StepHost, AttemptListener {
     if (this.port !== undefined && this.port.job.key === undefined) {
       const text = `the step "${name}" needs a job, and this is a plain message: send it with queen.submit()`;
       this.#stop(new NonRetryableError(text));
+      this.#halt!.isOver = true;
       return undefined;
     }
     try {

@@ -72,7 +72,7 @@ export class StepMethods {
       }
       const child = definitionOf('step.call()', task);
       const undo = this.#readUndo(given?.undo, this.#host.definition.policy.timeoutMs);
-      if (undo !== undefined && (given?.id ?? given?.key ?? child.debounce) !== undefined)
+      if (undo !== undefined && (given?.id ?? given?.key ?? child.policy.debounce) !== undefined)
         throw invalidArgument(
           'a child with an id, a key or debounce can be shared with other callers, so its call takes no undo: give the undo to a step of the child',
         );
@@ -177,13 +177,13 @@ export class StepMethods {
     const attempt = new StepAttempt(host, step);
     host.begin(attempt);
     try {
-      const job = readJob(child, input, options, host.runtime);
+      const read = readJob(child, input, options, host.runtime);
+      const job = read instanceof Promise ? await read : read;
       // With this key, a child without a partition is not put into `Default`.
       const named = { ...job, options: { priority: undefined, ...job.options } };
       // After a `retry()`, the child that has failed goes on.
       const id = (step.record?.isChildFailed ? step.record.entry.job : undefined) ?? job.id;
       const text = encodeTaskJob(named, id, port.job.traceContext);
-      if (job.validation !== undefined) await job.validation;
       const preparation = port.prepare(child.policy);
       if (preparation !== undefined) await preparation;
       const members = JSON.stringify({
