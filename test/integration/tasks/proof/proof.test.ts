@@ -68,6 +68,7 @@ const KNOWN: Record<string, [Node[], Partial<Scenario>, withCatch: string, withU
     [{ op: 'items', id: 'link', items: ['ada', 'bob'], names: 'runs', checks: true }, nap],
     { disturbances: [{ request: 4, isAfter: true, what: { kind: 'uncheck' } }] },
     'failed',
+    'blocked',
   ],
   'calls whose list a deploy reorders': [
     [{ op: 'items', id: 'link', items: ['ada', 'bob'], names: 'calls', checks: false }, nap],
@@ -99,7 +100,7 @@ test('the ledger is right after generated programs, kills, cancellations and dep
   const property = fc.asyncProperty(scenarios, async (scenario) => {
     const played = await play(product, scenario);
     ends[played.state] += 1;
-    expect(played.faults, JSON.stringify(played, undefined, 1)).toEqual([]);
+    expect(played.faults, JSON.stringify(played)).toEqual([]);
   });
   await fc.assert(property, { numRuns });
   // A job that is blocked keeps the promise too, so that must stay the exception.

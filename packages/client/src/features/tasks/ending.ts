@@ -162,7 +162,7 @@ function afterThrow(replay: Replay, thrown: unknown, { attempt, isLastAttempt }:
   }
   const last = replay.lastAction?.record && replay.lastAction.name;
   const isNews =
-    (isOver && steps.length > 0) || (last ?? history.lastBeforeThrow) !== history.lastBeforeThrow;
+    (isOver && (isOfStep || steps.length > 0)) || (last ?? history.lastBeforeThrow) !== history.lastBeforeThrow;
   const failure: Draft = {
     kind: 'failure',
     steps: isOver ? steps : [],
@@ -229,7 +229,9 @@ function blame(
   return {
     isCancellation: blamed.length === 0 && (isAborted || records.length > 0),
     isOfStep: blamed.length > 0,
-    steps: Array.from(new Set([...blamed, ...failed]), ({ name }) => name),
+    // A retry must not repeat a step that has succeeded.
+    steps: Array.from(new Set([...blamed, ...failed]), ({ name }) => name).filter(
+ (name) => steps.get(name)?.kind !== 'run' || steps.get(name)!.error !== undefined),
     final: blamed.some((it) => !latest.has(it)),
   };
 }

@@ -69,6 +69,7 @@ export class Names {
       : `its name repeats, and a step of that name has an undo: ${CURE}`;
     // Each of them may be about to get the other's result.
     const stored = this.#history.steps.get(this.#nextName(uses));
+    if (isMixable && open.get(earlier.name) === earlier) earlier.mixup = step.refusal;
     const isRefused = stored?.error?.code === 'step_refused';
     const isAtRisk = stored !== undefined || (open.get(earlier.name) === earlier && earlier.record);
     if (isRefused || !isAtRisk) return undefined;

@@ -118,10 +118,8 @@ export class Replay implements HistoryListener {
     const { name, record, refusal, isCancellable } = step;
     this.due.delete(step);
     if (step.cancellation !== undefined) this.#reject(step);
-    else if (refusal !== undefined) {
-      const message = `the step "${step.given}" is refused: ${refusal}`;
-      this.fail(step, { name: 'NonRetryableError', message, code: 'step_refused' });
-    } else if (record !== undefined && isCancellable && this.history.isFull) this.fail(step, FULL);
+    else if (refusal !== undefined) this.fail(step, refused(step, refusal));
+    else if (record !== undefined && isCancellable && this.history.isFull) this.fail(step, FULL);
     else if (step.needsStart)
       this.write(step, {
         kind: 'start',
@@ -171,6 +169,8 @@ export class Replay implements HistoryListener {
    */
   deliver(): StepRecord {
     const step = this.ended.shift()!;
+    if (step.mixup !== undefined && step.record!.error === undefined)
+      this.#replace(step, refused(step, step.mixup), undefined, step.record!.order);
     const record = step.record!;
     this.open.delete(step.name);
     this.lastDelivered = step.name;
@@ -277,11 +277,15 @@ export class Replay implements HistoryListener {
     cancellation: Cancellation | undefined,
     order = this.history.endCount - 0.5,
   ): void {
+    this.#replace(step, error, cancellation, order);
+    insertSorted(this.ended, step, orderOf);
+  }
+
+  #replace(step: Step, error: StepFailure, cancellation: Cancellation | undefined, order: number): void {
     const end = { kind: step.kind, name: step.name, clockMs: 0 };
     const failed = { state: 'failed', error, cancellation, order, end };
     step.record = Object.assign(new StepRecord(end, this.history.length), failed);
     (this.#unstored ??= new Map()).set(step.name, step.record);
-    insertSorted(this.ended, step, orderOf);
   }
 
   /** A step that a deploy has added before stored ones must run, or the code could not undo those. */
@@ -298,6 +302,11 @@ export class Replay implements HistoryListener {
   #reject(step: Step): void {
     this.fail(step, step.cancellation!.error, { cancelled: true });
   }
+}
+
+function refused({ given }: Step, cause: string): StepFailure {
+  const message = `the step "${given}" is refused: ${cause}`;
+  return { name: 'NonRetryableError', message, code: 'step_refused' };
 }
 
 function orderOf({ record }: Step): number {

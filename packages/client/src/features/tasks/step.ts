@@ -62,6 +62,8 @@ export class Step {
   cancellation: Cancellation | undefined;
   /** It fails the step in place of its first attempt. */
   refusal: string | undefined;
+  /** It fails the step even if that succeeds, since the result may be that of another use of its name. */
+  mixup: string | undefined;
   /** The entry that waits to be stored, and its JSON. */
   draft: Draft | undefined;
   text = '';
