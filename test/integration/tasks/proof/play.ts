@@ -127,11 +127,14 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
     (inThreads ? worker.work(module, { threads: 2 }) : worker.work(tasks)).catch(() => {});
   };
 
+  // The job of a dead worker comes back sooner.
+  for (const queue of [name, `${name}-child`])
+    await client.queue(queue).config({ leaseTime: 6 }).create();
   restart();
   // A contract without the schema, so that only the worker generates the token.
   const contract = sdk.task(name, first.isOrdered ? { partition: () => 'p' } : {});
   await clock.advance();
-  if (inThreads) while (!(await hasQueue(client, name))) await sleep(10);
+  if (inThreads) while (!(await isDefined(client, name))) await sleep(10);
   const job = await client.submit(contract, { at: 5 }, { id: name });
 
   let second = 0;
@@ -195,8 +198,8 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
   }
 }
 
-async function hasQueue(client, name) {
-  return client.admin.getQueue(name).then(Boolean, () => false);
+async function isDefined(client, name) {
+  return (await client.admin.getQueue(name)).options?.durableSteps === true;
 }
 
 async function isRunning(client, name) {
