@@ -41,7 +41,12 @@ const PAUSES_LAST = ROUTES.toSorted(
 );
 
 const GRANTS = [
-  { queue: 'inbox', partition: '{sub}', group: 'app', ops: ['produce', 'consume', 'read'] },
+  {
+    queue: 'inbox',
+    partition: '{sub}',
+    group: 'app',
+    ops: ['produce', 'notify', 'consume', 'read'],
+  },
   { kv: 'drafts', key: '{sub}/*', ops: ['read', 'write'] },
   { timers: 'inbox', partition: '{sub}', ops: ['read', 'write'] },
 ];

@@ -7,7 +7,7 @@ import { flowLimits } from '../simulation/flows/limits.ts';
 import { testSeed } from '../support/seeds.ts';
 import { MixedRun } from './run-mixed.ts';
 
-const FIRST_SEED = 20_272;
+const FIRST_SEED = 20_277;
 
 it(
   'flows violate nothing, and each of their features has an effect',

@@ -19,6 +19,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'complete-to-tail': [20291, 'I1 nothing acknowledged is lost'],
   'condition-ignored': [221, 'a conditional append is stored once'],
   'copy-misplaces-original': [221, 'as its original'],
+  'undo-not-counted': [1, 'owes'],
   'event-id-ignored': [1, 'repeats an event'],
   'child-key-shared': [3, 'has the idempotency key'],
   'history-epoch-ignored': [13, 'has the step of a former holder'],

@@ -8,6 +8,7 @@ const HISTORIES = 'a history only grows, and has each acknowledged entry once';
 const HOLDERS = 'only the holder of a job stores a step';
 export const WAITS = 'a waiting job is delivered only with news, and keeps its place';
 export const ENDS = 'a flow ends as its history says';
+export const UNDOS = 'a job that owes an undo ends only with a result, or by force';
 export const NAMES = 'a job keeps its id, its idempotency key and its pool key to itself';
 
 /** The name of the steps that workers send after their job was delivered again, or for the history of another site. */
@@ -93,7 +94,10 @@ function problemOf(entry: Entry, before: readonly Entry[]): [string, string] | u
   if (kind === 'cancel' && same.length > 0) return [HISTORIES, 'repeats the cancellation'];
   if (name?.startsWith('step') && before.some((it) => it.kind === 'cancel'))
     return [ENDS, 'has a step of a worker that has not seen the cancellation'];
-  if (kind === 'timer' && !(clockMs >= before.findLast((it) => it.dueMs)?.dueMs))
+  const isAborted = before.some((it) => it.kind === 'abort');
+  if (isAborted && ['run', 'sleep', 'wait', 'call', 'abort'].includes(kind))
+    return [UNDOS, `has a ${kind} after its abort`];
+  if (kind === 'timer' && !isAborted && !(clockMs >= before.findLast((it) => it.dueMs)?.dueMs))
     return [WAITS, 'wakes early'];
   if (kind !== 'child') return undefined;
   const calls = before.filter((it) => it.kind === 'call' && it.job === job).length;

@@ -7,7 +7,7 @@ import type { Dice } from '../world/dice.ts';
 export type Entry = Readonly<Record<string, any>>;
 
 export type Operation =
-  | { readonly kind: 'run'; readonly bytes: number }
+  | { readonly kind: 'run'; readonly bytes: number; readonly hasUndo?: boolean }
   | { readonly kind: 'sleep' | 'wait'; readonly delayMs: number }
   | {
       readonly kind: 'call';
@@ -31,7 +31,7 @@ export function programOf(dice: Dice, id: string): Operation[] {
   return Array.from({ length: dice.pick([0, 1, 2, 3, 3, 14]) }, (_, i) => {
     const children = ['a', 'b'].slice(dice.below(2)).map((it) => `${id}-${i}${it}`);
     return dice.weighted<Operation>([
-      [{ kind: 'run', bytes: dice.pick([0, 0, 100, 600]) }, i > 2 ? 100 : 4],
+      [{ kind: 'run', bytes: dice.pick([0, 0, 100, 600]), hasUndo: i === 0 }, i > 2 ? 100 : 4],
       [{ kind: 'sleep', delayMs: dice.pick([0, 50, 700, 3000]) }, 3],
       [{ kind: 'wait', delayMs: dice.pick([300, 2000]) }, 2],
       [
@@ -57,12 +57,35 @@ export function sparedIn(history: readonly Entry[]): string[] {
   return [...open];
 }
 
+/** The undos that a history owes, and the children that it waits for. */
+export function booksOf(history: readonly Entry[]): { owed: number; open: Map<string, boolean> } {
+  const open = new Map<string, boolean>();
+  let owed = 0;
+  for (const { kind, job, undo, state, completed } of history) {
+    if (kind === 'call') open.set(job, undo === true);
+    if (kind === 'child' && open.get(job) && (state === 'completed' || completed)) owed += 1;
+    if (kind === 'child') open.delete(job);
+    owed += Number(kind === 'start') - Number(kind === 'undo');
+  }
+  return { owed, open };
+}
+
+/** An aborted flow waits for all its children, and runs its undos. */
+function windUp(history: readonly Entry[], abort: Entry): Move {
+  const { owed, open } = booksOf(history);
+  if (open.size > 0) return { entries: [], suspend: true };
+  if (owed > 0) return { entries: [{ kind: 'undo', name: `effect ${owed}` }] };
+  return abort.error ? 'dlq' : 'completed';
+}
+
 /** A cancelled flow waits for its spared children, and then undoes its work with one step and one child. */
 export function nextMove(
   id: string,
   program: readonly Operation[],
   history: readonly Entry[],
 ): Move {
+  const abort = history.find(({ kind }) => kind === 'abort');
+  if (abort !== undefined) return windUp(history, abort);
   const isCancelled = history.some(({ kind }) => kind === 'cancel');
   if (isCancelled && sparedIn(history).length > 0) return { entries: [], suspend: true };
   const undo: Operation[] = [{ kind: 'run', bytes: 0 }];
@@ -92,6 +115,8 @@ function moveOf(
     failedAt! > retriedAt! ? 'dlq' : { entries: [{ kind: 'failure', steps: [name], final }] };
   switch (operation.kind) {
     case 'run':
+      if (operation.hasUndo && lastOf((it) => it.kind === 'start') < 0)
+        return { entries: [{ kind: 'start', name: 'effect', undo: true }] };
       return at >= 0
         ? undefined
         : { entries: [{ kind: 'run', name, result: 'x'.repeat(operation.bytes) }] };
@@ -108,7 +133,8 @@ function moveOf(
         (it) => callAt(it) < 0 || (endOf(it)?.state === 'failed' && callAt(it) < retriedAt!),
       );
       const { cancellable } = operation;
-      const entries = due.map((job) => ({ kind: 'call', name, job, cancellable }));
+      const undo = (cancellable && operation.children.length === 1) || undefined;
+      const entries = due.map((job) => ({ kind: 'call', name, job, cancellable, undo }));
       if (entries.length > 0) return { entries, suspend: operation.awaits };
       if (!operation.awaits) return undefined;
       if (operation.children.some(hasFailed)) return fail(false);

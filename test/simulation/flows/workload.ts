@@ -16,8 +16,8 @@ import { MIXED_PREFIX } from '../facts/ledger.ts';
 import { configureCommand } from '../mixed/operators.ts';
 import { ENTITIES, isOpenState, read, Scene, submit as submitAs } from '../mixed/scene.ts';
 import type { Host, Script, Workload } from '../mixed/scene.ts';
-import { ENDS, Flow, NAMES, WAITS, ZOMBIE } from './checks.ts';
-import { nextMove, programOf, resultOf, sparedIn } from './program.ts';
+import { ENDS, Flow, NAMES, UNDOS, WAITS, ZOMBIE } from './checks.ts';
+import { booksOf, nextMove, programOf, resultOf, sparedIn } from './program.ts';
 import type { Entry, Move, Operation } from './program.ts';
 
 const ACCESS = { tenant: 'flows' };
@@ -48,6 +48,8 @@ export const FLOW_EVENTS = [
   'flowOtherEpochStopped',
   'flowIdTaken',
   'flowPoolKeyKept',
+  'flowUndone',
+  'flowUnblocked',
 ] as const;
 
 const submit = (command: Command): Script<Outcome | undefined> => submitAs(command, ACCESS);
@@ -79,6 +81,8 @@ export class FlowWorkload implements Workload {
   readonly #erasures = new Set<(flow: Flow) => boolean>();
   /** By idempotency key, the child that was delivered with it. */
   readonly #keys = new Map<string | undefined, Flow>();
+  /** The jobs to which a forced cancellation was sent. */
+  readonly #forced: string[] = [];
   #clock = 0;
   #phase: 'new' | 'beginning' | 'begun' = 'new';
   #keepsRecords = true;
@@ -111,6 +115,7 @@ export class FlowWorkload implements Workload {
       [() => this.#sendEvent(flow), 3],
       [() => this.#cancel(flow), 0.8],
       [() => this.#retry(), 2],
+      [() => this.#unblock(), 0.5],
       [() => this.#erase(flow), 0.2],
       [() => this.#takeId(flow), 0.5],
       [() => this.#history(flow, dice.pick(['node', 'leader'] as const)), 1],
@@ -118,6 +123,7 @@ export class FlowWorkload implements Workload {
   }
 
   *finish(): Script {
+    yield* this.#unblock();
     for (const queue of QUEUES)
       for (let left = 50; left > 0 && (yield* this.#work(queue));) left -= 1;
     const flows = [...this.#flows.values()];
@@ -200,7 +206,10 @@ export class FlowWorkload implements Workload {
     if (entries !== undefined) flow.delivered(step, entries, suspension);
     while (entries !== undefined && !(mayFail && dice.chance(0.05))) {
       let move = nextMove(flow.id, this.#programs.get(flow.id)!, entries);
-      const isTold = entries.some(({ kind }) => kind === 'cancel');
+      const isTold = entries.some(({ kind }) => kind === 'cancel' || kind === 'abort');
+      // A worker that knows nothing of undos.
+      if (mayFail && booksOf(entries).owed > 0 && dice.chance(0.1))
+        return yield* this.#ack(delivery, dice.pick(['completed', 'dlq'] as const), true);
       // It never ends by itself, so the run fails unless the broker ends it.
       if (flow.isOrphan && !flow.isRetried && !isTold) move = { entries: [], suspend: true };
       if (move === 'completed' && mayFail && dice.chance(0.1)) yield* this.#cancel(flow);
@@ -375,6 +384,7 @@ export class FlowWorkload implements Workload {
   *#cancel(flow: Flow): Script {
     const force = this.#scene.dice.chance(0.2);
     flow.isCalledOff = true;
+    if (force) this.#forced.push(flow.id);
     const outcome = yield* submit({ kind: 'changeJob', id: flow.id, action: 'cancel', force });
     if (outcome?.kind !== 'changeJob') return;
     if (force && outcome.state === 'cancelled')
@@ -387,19 +397,28 @@ export class FlowWorkload implements Workload {
       this.#host.violate(ENDS, `the cancellation of job ${flow.id} is not stored`);
   }
 
+  *#unblock(): Script {
+    for (const queue of QUEUES) {
+      const outcome = yield* submit({ kind: 'unblockJobs', queue });
+      if (outcome?.kind === 'unblockJobs' && outcome.blocked > 0) this.#host.count('flowUnblocked');
+    }
+  }
+
   *#retry(): Script {
     const failed = [...this.#flows.values()].filter(({ entries }) =>
       entries.slice(-3).some(({ kind }) => kind === 'failure'),
     );
     if (failed.length === 0) return;
     const flow = this.#scene.dice.pick(failed);
-    const isFinal = flow.entries.some(({ final }) => final);
+    const isFinal = flow.entries.some(({ kind, final }) => kind === 'failure' && final);
     flow.isRetried = true;
     this.#open.add(flow);
     const outcome = yield* submit({ kind: 'retryJob', id: flow.id, dependents: false });
     if (outcome?.kind !== 'retryJob' || !outcome.retried) return;
     const entries = yield* this.#history(flow, 'leader');
-    if (isFinal && entries?.some(({ kind }) => kind === 'cancel') === false && !flow.isErased)
+    // A retry also wakes a job that is blocked, and only an aborted one is.
+    const isExcused = ({ kind }: Entry): boolean => kind === 'cancel' || kind === 'blocked';
+    if (isFinal && entries?.some(isExcused) === false && !flow.isErased)
       this.#host.violate(ENDS, `job ${flow.id} is retried after its compensation`);
   }
 
@@ -450,7 +469,7 @@ export class FlowWorkload implements Workload {
     }));
     if (flow.id.includes('-') && entries.some(({ kind }) => kind === 'retry'))
       this.#host.count('flowChildReopened');
-    if (entries.some(({ error }) => error?.includes('[state_full]')))
+    if (entries.some(({ kind, error }) => kind === 'child' && error?.includes('[state_full]')))
       this.#host.count('flowNeverFits');
     flow.epoch = page.epoch;
     this.#checkSpared(entries, flow.entries.length);
@@ -472,6 +491,17 @@ export class FlowWorkload implements Workload {
     }
   }
 
+  /** A worker reads the history before each ack, so all undos of a job that has ended are known. */
+  #checkUndos({ id, entries, hasResult }: Flow, state: string | undefined): void {
+    const isAborted = entries.some(({ kind }) => kind === 'abort');
+    const isForced = this.#forced.some((it) => id === it || id.startsWith(`${it}-`));
+    if (state === undefined || state === 'erased' || (isForced && state === 'cancelled')) return;
+    const { owed } = booksOf(entries);
+    if (state === 'completed' ? isAborted || (owed > 0 && !hasResult) : owed > 0)
+      this.#host.violate(UNDOS, `job ${id} has ended as ${state}, and owes ${owed}`);
+    if (isAborted) this.#host.count('flowUndone');
+  }
+
   /** Reads records, and checks those that have ended. */
   *#states(flows: readonly Flow[]) {
     const cancelled = new Set(flows.filter(({ isCancelled }) => isCancelled));
@@ -489,6 +519,7 @@ export class FlowWorkload implements Workload {
       if (job?.state === 'completed') this.#host.count('flowCompleted');
       if (job?.state === 'cancelled' && isTold) this.#host.count('flowCompensated');
       if (deadlinePassed) this.#host.count('flowOverdue');
+      if (!isOpenState(job?.state)) this.#checkUndos(flow, job?.state);
     }
     return new Map([...views].map(([id, { job }]) => [id, job]));
   }

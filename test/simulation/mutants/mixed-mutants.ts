@@ -156,6 +156,15 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     }),
   },
   {
+    name: 'undo-not-counted',
+    what: 'the start of a step with an undo is only stored',
+    profile: 'flows',
+    install: changingWrites((write) => ({
+      ...write,
+      entries: write.entries.map((it) => ({ ...it, hasUndo: undefined })),
+    })),
+  },
+  {
     name: 'event-id-ignored',
     what: 'an event counts as often as it is sent',
     profile: 'flows',

@@ -150,7 +150,7 @@ export const BODY_SCHEMAS = {
               type: 'array',
               items: {
                 type: 'string',
-                enum: ['produce', 'prioritize', 'consume', 'read', 'write'],
+                enum: ['produce', 'prioritize', 'notify', 'consume', 'read', 'write'],
               },
             },
           },

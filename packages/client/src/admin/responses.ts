@@ -2156,7 +2156,7 @@ export type KeyList = {
       readonly partition?: string;
       readonly group?: string;
       readonly key?: string;
-      readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+      readonly ops: readonly ('produce' | 'prioritize' | 'notify' | 'consume' | 'read' | 'write')[];
     }[];
     readonly limits: {
       readonly key_rps?: number;
@@ -3658,6 +3658,8 @@ type HistoryEntry = {
   force?: boolean;
   /** Of an `event`. */
   data?: unknown;
+  /** Of an `event`: the subject that has sent it. */
+  sender?: string;
   /** Of a `cancel`: `job_cancelled` or `job_deadline`. */
   code?: string;
   at: string;
@@ -4448,6 +4450,7 @@ type JobWritesBody = {
 };
 
 type JobEventBody = {
+  /** Names that start with `queen:` are reserved. */
   readonly name: string;
   /** Any JSON value, as large as a message. */
   readonly data?: unknown;
@@ -4712,7 +4715,9 @@ type TokenBody = {
         readonly partition?: string | undefined;
         readonly group?: string | undefined;
         readonly key?: string | undefined;
-        readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+        readonly ops: readonly (
+          'produce' | 'prioritize' | 'notify' | 'consume' | 'read' | 'write'
+        )[];
       }[]
     | undefined;
 };
@@ -4725,7 +4730,7 @@ type KeyBody = {
     readonly partition?: string | undefined;
     readonly group?: string | undefined;
     readonly key?: string | undefined;
-    readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+    readonly ops: readonly ('produce' | 'prioritize' | 'notify' | 'consume' | 'read' | 'write')[];
   }[];
   /** Requests a second on each node, for the key and for each subject. A burst defaults to its rate. */
   readonly limits?:
@@ -4752,7 +4757,7 @@ type KeyPolicyBody = {
     readonly partition?: string | undefined;
     readonly group?: string | undefined;
     readonly key?: string | undefined;
-    readonly ops: readonly ('produce' | 'prioritize' | 'consume' | 'read' | 'write')[];
+    readonly ops: readonly ('produce' | 'prioritize' | 'notify' | 'consume' | 'read' | 'write')[];
   }[];
   /** Requests a second on each node, for the key and for each subject. A burst defaults to its rate. */
   readonly limits?:

@@ -14,6 +14,7 @@ const OPS = {
   inspect: ['read', 'consume'],
   produce: ['produce'],
   consume: ['consume'],
+  notify: ['notify'],
 } as const;
 
 /** Whether the caller may use a job of its tenant. The worker of a copy needs only the grant for that copy. */
@@ -37,7 +38,8 @@ export function mayUseJob(scope: Scope, job: Job, use: keyof typeof OPS): boolea
   if (covers(job.queue, job.partition)) return true;
   const runner = state.groups.get(job.runner)?.queue;
   const place = job.places.find(({ queue }) => queue === runner?.number);
-  const row = use === 'produce' || place === undefined ? 0 : retainedRow(state, place);
+  const row =
+    use === 'produce' || use === 'notify' || place === undefined ? 0 : retainedRow(state, place);
   return row !== 0 && covers(runner!.name, state.partitions.names.nameText(row));
 }
 
@@ -65,6 +67,12 @@ export function visibleJob(scope: Scope, id: string): Job | undefined {
 export function plannedJob(context: PlanContext, id: string): Job | undefined {
   const job = visibleJob(context.scope, id);
   return job?.serial === 0 ? adoptRow(context, job.tenant, id) : job;
+}
+
+/** The grant for events does not show a job to its holder. */
+export function notifiableJob({ scope }: PlanContext, id: string): Job | undefined {
+  const job = scope.state.feature(Jobs).find(scope.tenant, id);
+  return job !== undefined && mayUseJob(scope, job, 'notify') ? job : undefined;
 }
 
 export function jobNotFound(id: string): Refused {

@@ -5,7 +5,7 @@ import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
 import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
-import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
+import { jobNotFound, mayUseJob, notifiableJob, plannedJob } from './access.ts';
 import { endLeases, requestCancellation } from './cancellation/cancel.ts';
 import { withholdJob } from './cancellation/unblock.ts';
 import { CatchUp } from './catch-up.ts';
@@ -53,10 +53,11 @@ export const NOT_HELD = refused(
 export function jobToChange(
   context: PlanContext,
   id: string,
-  use: 'produce' | 'consume',
+  use: 'produce' | 'consume' | 'notify',
 ): Job | Refused {
   const { scope } = context;
-  const found = plannedJob(context, id);
+  const found =
+    plannedJob(context, id) ?? (use === 'notify' ? notifiableJob(context, id) : undefined);
   if (found === undefined) return jobNotFound(id);
   if (mayUseJob(scope, found, use)) return new CatchUp(context).of(found);
   return refused(

@@ -300,6 +300,8 @@ function settled(cursor: CursorPutEffect): CursorPutEffect {
   const row = released(cursor);
   row.attemptFrom = 0;
   row.attemptCount = 0;
+  // An effect stores no range that ends at 0.
+  if (cursor.next === 0) return row;
   row.settledLeaseId = cursor.leaseId;
   row.settledFrom = cursor.leaseFrom;
   row.settledToExclusive = cursor.next;

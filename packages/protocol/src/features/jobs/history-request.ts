@@ -48,6 +48,8 @@ const ENTRY = new FieldNames([
 const ERROR = new FieldNames(['name', 'code', 'message', 'stack']);
 const EVENT = new FieldNames(['name', 'data', 'id']);
 
+const WAKE_EVENT = 'queen:wake';
+
 /** Ten years. */
 const DELAY_MS_MAX = 3650 * 86_400_000;
 
@@ -218,16 +220,25 @@ function errorIn(sent: Entry): string {
   return `${name}${code ? ` [${code}]` : ''}: ${message}${stack ? STACK_MARK + stack : ''}`;
 }
 
-/** Reads an event for job `id`. */
-export function parseEvent(body: Uint8Array, id: string): JobEventCommand {
+/** Reads an event for job `id`. `sender` is the caller's subject. */
+export function parseEvent(
+  body: Uint8Array,
+  id: string,
+  sender: string | null = null,
+): JobEventCommand {
   const sent = SentObject.at(scanBody(body, bad), EVENT);
   if (sent === undefined) throw bad('the body must be an object: send {"name":"…","data":…}');
-  const head = `{"kind":"event","event":${JSON.stringify(nameIn(sent, 'name'))}`;
+  const event = nameIn(sent, 'name');
+  const isWake = event === WAKE_EVENT || undefined;
+  if (event.startsWith('queen:') && !isWake)
+    throw bad('name starts with "queen:", which is reserved: choose another');
+  const head = JSON.stringify({ kind: 'event', event, sender: sender ?? undefined }).slice(0, -1);
   const data = bytesIn(sent, 'data');
   const json = data
     ? concatBytes([encodeUtf8(`${head},"data":`), data, encodeUtf8('}')])
     : encodeUtf8(`${head}}`);
-  return { kind: 'jobEvent', id, json, eventId: sent.has('id') ? nameIn(sent, 'id') : undefined };
+  const eventId = sent.has('id') ? nameIn(sent, 'id') : undefined;
+  return { kind: 'jobEvent', id, json, eventId, isWake };
 }
 
 /** Puts the place of a value in front of its error. */

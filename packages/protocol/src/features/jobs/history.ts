@@ -98,6 +98,8 @@ export interface JobEventCommand {
   readonly json: Uint8Array;
   /** An event with the id of an earlier one changes nothing. */
   readonly eventId: string | undefined;
+  /** It is the one with which a worker wakes its job. */
+  readonly isWake?: true | undefined;
 }
 
 const EVENT_OUTCOME = storedRecord('jobEvent', { state: field.oneOf(...JOB_STATES) });

@@ -14,6 +14,7 @@ import {
 } from '@queen-ts/protocol';
 import type { ErrorCode, HistoryWrite, HistoryWritten, JobsCommand } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
+import { principalOf } from '../../http/request/principal.ts';
 import type { Call, Shown } from '../contract/index.ts';
 import { readState, refusal, submitCommand } from '../control.ts';
 import { requestOptions } from '../request-options.ts';
@@ -180,11 +181,13 @@ export async function skippedUndosOf(
 /** Serves `POST /jobs/:id/events`. */
 export async function sendEvent({
   edge,
+  exchange,
   write,
   params,
   body,
 }: Call<{ jobId: string }, unknown, Uint8Array>): Promise<Shown<typeof ChangedJob>> {
-  return { state: (await submitCommand(edge, write, parseEvent(body, params.jobId))).state };
+  const command = parseEvent(body, params.jobId, principalOf(exchange).subject);
+  return { state: (await submitCommand(edge, write, command)).state };
 }
 
 /** Adds the members of a page, and the end of its object. The broker's members of an entry come last, so they win. */

@@ -331,6 +331,7 @@ export const HistoryEntry = z.looseObject({
     .describe('Of a failed `child`: only its result is missing, so its undo is owed.'),
   force: z.boolean().optional().describe('Of a `retry`.'),
   data: z.unknown().optional().describe('Of an `event`.'),
+  sender: z.string().optional().describe('Of an `event`: the subject that has sent it.'),
   code: z.string().optional().describe('Of a `cancel`: `job_cancelled` or `job_deadline`.'),
   at: Microseconds,
   clockMs: Count.describe("The same time on the broker's clock, which never goes back."),
@@ -360,7 +361,7 @@ export const JobWrites = z.object({
 });
 
 export const JobEventBody = z.object({
-  name: StepName,
+  name: StepName.describe('Names that start with `queen:` are reserved.'),
   data: z.unknown().optional().describe('Any JSON value, as large as a message.'),
   id: StepName.nullish().describe('An event with the id of an earlier one changes nothing.'),
 });

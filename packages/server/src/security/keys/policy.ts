@@ -17,13 +17,16 @@ const SUB = '{sub}';
 
 /** What may narrow each target, and its operations. */
 const TARGETS = {
-  queue: { fields: ['partition', 'group'], ops: ['produce', 'prioritize', 'consume', 'read'] },
+  queue: {
+    fields: ['partition', 'group'],
+    ops: ['produce', 'prioritize', 'notify', 'consume', 'read'],
+  },
   kv: { fields: ['key'], ops: ['read', 'write'] },
   timers: { fields: ['key', 'partition'], ops: ['read', 'write'] },
 } as const;
 const KINDS = ['queue', 'kv', 'timers'] as const;
 
-export const Operation = z.enum(['produce', 'prioritize', 'consume', 'read', 'write']);
+export const Operation = z.enum(['produce', 'prioritize', 'notify', 'consume', 'read', 'write']);
 
 const Pattern = z.string().optional();
 

@@ -49,7 +49,7 @@ export function stepAbort(context: PlanContext, { key, value, deadlineUs }: Row)
   else giveUp(context, child);
 }
 
-/** Whether a child is needed by a submit that has found it, by another parent, or by a sibling that goes on. */
+/** Whether a child is needed by a second caller, or by a sibling that goes on. Release 0.7.0 has only linked another parent. */
 function isNeeded(state: State, child: Job): boolean {
   if (hasFlag(child, JOB_FLAG.FOUND)) return true;
   if (!isOpenState(child.state) && child.state !== 'failed') return false;

@@ -25,7 +25,7 @@ test('explain names the children of a parent that no claim has met yet', () => {
   expect(describePartition(view, reader, row)).toMatchObject({ reason: 'children', ready: 0 });
 });
 
-test('a job that depends on a shared sibling is cancelled with both parents, and does not fail', () => {
+test('a shared child outlasts both parents, and the sibling that depends on it is cancelled', () => {
   const { submit, pop, call, cancel, planDue, statesOf } = start();
   submit({ id: 'other' }, { id: 'owner' });
   call('owner', pop('owner'), { id: 'shared' }, { id: 'sibling', dependsOn: ['shared'] });
@@ -34,7 +34,7 @@ test('a job that depends on a shared sibling is cancelled with both parents, and
   cancel('other');
   cancel('owner');
   planDue();
-  expect(statesOf('shared', 'sibling')).toEqual(['cancelled', 'cancelled']);
+  expect(statesOf('shared', 'sibling')).toEqual(['waiting', 'cancelled']);
 });
 
 test('a small cancellation does not wait for a large one', () => {

@@ -10,6 +10,7 @@ import type {
   Refused,
   SentEntry,
 } from '@queen-ts/protocol';
+import { encryptionRequired } from '../../../messaging/push/sealing.ts';
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import { leavePlaces } from '../cancellation/tombstones.ts';
@@ -19,7 +20,7 @@ import { nameJob, raise } from '../lifecycle/raise.ts';
 import { CALL, SIDE, numbersKey, sideKey } from '../records/keys.ts';
 import { JOB_FLAG, hasFlag, hasMessageRow } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import { sealAgain } from '../records/secrets.ts';
+import { isSecretJob, sealAgain } from '../records/secrets.ts';
 import { setSide } from '../records/side-rows.ts';
 import { Jobs } from '../records/state.ts';
 import { envelopeOfJob, holdMessage, recalledTransactionId } from '../submit/message.ts';
@@ -47,6 +48,7 @@ export function planCalls(
   const calls = write.entries.filter(({ kind }) => kind === 'call');
   const refusal =
     refuseSharedUndo(context, job, command.items, calls) ??
+    refusePlain(context, job, command.items) ??
     refuseCost(context, { bytes: reopeningBytes(jobs, job, command), work: 0 });
   const items = command.items.map((item, i) => {
     const key = calls[i]!.idempotencyKey;
@@ -69,6 +71,19 @@ export function planCalls(
   const current = { ...admitted, job: jobs.inMemory(job.serial)! };
   const written = storeWrite(context, withIds(write, ids, shared), current, called);
   return { ...outcome, written };
+}
+
+/** The children of an encrypted job are encrypted too. The node that has got the call seals them, and sends it again. */
+function refusePlain(
+  { state }: PlanContext,
+  job: Job,
+  items: readonly JobItem[],
+): Refused | undefined {
+  if (!isSecretJob(state, job)) return undefined;
+  if (items.some(({ sealing }) => sealing === SEALING.NONE)) return encryptionRequired(job.queue);
+  if (items.every(({ sealing }) => sealing !== SEALING.KEYLESS)) return undefined;
+  const message = 'the children of an encrypted job are encrypted, and this node has no key';
+  return { kind: 'refused', code: 'encryption_key_missing', message };
 }
 
 /** An undo would take the effect of a child from its other callers. */
@@ -154,7 +169,7 @@ function link(
 function mayReopen(caller: Job, child: Job, item: JobItem): boolean {
   return (
     child.state === 'failed' &&
-    child.parent === caller.serial &&
+    isOwnChild(caller, child) &&
     child.id === item.id &&
     child.queue === item.queue &&
     child.letter === 0 &&

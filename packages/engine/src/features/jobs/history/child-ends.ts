@@ -29,9 +29,10 @@ export function isOwnChild(caller: Job, child: Job): boolean {
   return child.parent === caller.serial && !hasFlag(child, JOB_FLAG.FOUND);
 }
 
-/** Whether the failure of an open job would reach the code of its parent. That of a compensation does not. */
+/** Whether the failure of an open job would reach the code of its parent. That of a compensation does not, and a job without an owner has its own dead letter. */
 export function isAwaitedByCaller(jobs: Jobs, job: Job): boolean {
-  if (!hasFlag(job, JOB_FLAG.CALLED) || isCancelling(job)) return false;
+  if (!hasFlag(job, JOB_FLAG.CALLED) || hasFlag(job, JOB_FLAG.FOUND) || isCancelling(job))
+    return false;
   const parent = jobs.stateOf(job.parent);
   const link = jobs.side.get(sideKey(job.tenant, SIDE.WAITER, job.serial, job.parent));
   return (
@@ -47,16 +48,17 @@ export function tellCaller(context: PlanContext, caller: Job, id: string, serial
   const link = jobs.side.get(sideKey(caller.tenant, SIDE.WAITER, serial, caller.serial));
   const hasUndo = isCallWith(link, CALL.UNDO);
   const isOwed = hasUndo && child?.state === 'completed';
+  const final = isOwed || isFinal(caller, child) || undefined;
   // A child whose result does not arrive has still had its effect.
-  const lost = isOwed ? { completed: true, final: true } : undefined;
-  let json = entryOf(context, id, child, lost);
+  const ifFailed = { completed: isOwed || undefined, final };
+  let json = entryOf(context, id, child, ifFailed);
   if (json === undefined) return false;
   const refusal = refuseEntries(context, caller, [{ json }]);
   const isTooLong = refusal?.code === 'history_full' || refusal?.code === 'payload_too_large';
   if (refusal !== undefined && !isTooLong) return false;
   if (isTooLong) {
     const text = `its result was not passed on: ${refusal.message}`;
-    json = failure(id, 'failed', text, lost ?? (isFinal(child) ? { final: true } : undefined));
+    json = failure(id, 'failed', text, ifFailed);
   }
   const isSecret = child !== undefined && hasSealedData(child);
   let history = withEntry(context, caller, json, { isSecret });
@@ -78,9 +80,12 @@ export function detachChild(context: PlanContext, caller: Job, child: Job): void
   raise(context, caller, { kind: 'notified', history });
 }
 
-/** Whether a child has failed, and no call can open it again. */
-function isFinal(child: Job | undefined): boolean {
-  return child?.state === 'failed' && hasFlag(child, JOB_FLAG.COMPENSATED);
+/** Whether a child has failed, and no call of this caller can open it again. */
+function isFinal(caller: Job, child: Job | undefined): boolean {
+  return (
+    child?.state === 'failed' &&
+    (hasFlag(child, JOB_FLAG.COMPENSATED) || !isOwnChild(caller, child))
+  );
 }
 
 /** Undefined if this node cannot decrypt the child's data. */
@@ -88,7 +93,7 @@ function entryOf(
   { state }: PlanContext,
   id: string,
   child: Job | undefined,
-  lost: object | undefined,
+  ifFailed: object,
 ): Uint8Array | undefined {
   if (child === undefined) return failure(id, 'removed', 'it has no record any more');
   const opener = state.feature(Routes).cipherOf?.(child.tenant).opener;
@@ -98,7 +103,7 @@ function entryOf(
   const end = child.state === 'completed' && !isCompleted ? 'failed' : child.state;
   try {
     const data = openSecretBytes(withLoadedData(state, child), name, opener!);
-    const more = isFinal(child) ? { final: true } : isCompleted ? undefined : lost;
+    const more = end === 'failed' && ifFailed;
     const head = JSON.stringify({ kind: 'child', job: id, state: end, ...more }).slice(0, -1);
     if (data === undefined) return encodeUtf8(`${head}}`);
     return concatBytes([encodeUtf8(`${head},"${name}":`), data, encodeUtf8('}')]);

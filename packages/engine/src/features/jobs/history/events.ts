@@ -29,11 +29,11 @@ const RECHECK_US = 10_000_000;
 /** Plans `POST /jobs/:id/events`. */
 export function planEvent(
   context: PlanContext,
-  { id, json, eventId }: CommandOf<'jobEvent'>,
+  { id, json, eventId, isWake }: CommandOf<'jobEvent'>,
 ): OutcomeFor<'jobEvent'> | Refused {
   const { state, scope } = context;
   const jobs = state.feature(Jobs);
-  const found = jobToChange(context, id, 'produce');
+  const found = jobToChange(context, id, isWake ? 'consume' : 'notify');
   if ('kind' in found) return found;
   const { tenant, serial } = found;
   const hash = eventId !== undefined && hashOfNames(state, tenant, String(serial), eventId);

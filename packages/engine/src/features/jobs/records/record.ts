@@ -36,7 +36,7 @@ export const JOB_FLAG = {
   CONFINED: 1024,
   /** It is the follow-up of a job with its key, and runs however that job ends. */
   FOLLOW_UP: 4096,
-  /** It is a child that a submit outside any step has found, so it outlasts its parents. From cluster version 8. */
+  /** It is a child that a second caller has found, so it has no owner. From cluster version 8. */
   FOUND: 524_288,
   /** A list or a link may name it by its serial. From cluster version 8. */
   NAMED: 16_777_216,

@@ -114,7 +114,7 @@ export class Submission {
     if (known !== undefined) {
       this.found.push({ position, id: known.id });
       this.#substitutes.set(id, known.id);
-      if (known.parent !== 0) this.#keepForCaller(known.serial);
+      if (known.parent !== 0 && known.parent !== this.#parent?.serial) this.#disown(known.serial);
       if (repeated === undefined) this.#alias(item, known);
       const key = merged && mergedKey(scope, item);
       if (key) setSide(context, key, numbersKey(known.serial), state.nowUs + MERGED_ID_US);
@@ -183,10 +183,9 @@ export class Submission {
     });
   }
 
-  /** The caller counts on the child that it has found. A step does so only while its job waits, which its link shows. */
-  #keepForCaller(serial: number): void {
+  /** A second caller counts on the child that it has found, so its parent no longer decides about it. */
+  #disown(serial: number): void {
     const context = this.#context;
-    if (this.#parent) return;
     const job = isOpenState(this.#jobs.stateOf(serial)) ? this.#jobs.get(serial) : undefined;
     if (job && !hasFlag(job, JOB_FLAG.FOUND)) amend(context, job, { kind: 'found' });
   }
