@@ -172,7 +172,7 @@ test('a renamed wait blocks the job, and gets the event after a forced retry', a
   const { job, deploy, goOn, blockOf } = await opened((step) => step.waitForEvent('old', go));
   await deploy((step) => step.waitForEvent('new', go));
   await goOn();
-  expect(await blockOf()).toContain('the stored wait "old"');
+  expect(await blockOf()).toContain('"old", which holds its event');
   await job.retry({ force: true });
   expect(await job.result()).toBe(1);
 });

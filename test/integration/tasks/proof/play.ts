@@ -188,7 +188,7 @@ export async function play({ sdk, sdkUrl, broker }: Product, scenario: Scenario)
   } finally {
     kill();
     await clock.advance();
-    await Promise.all(closing);
+    if (inThreads) await Promise.all(closing);
     bank.close();
     for (const queue of [name, `${name}-child`])
       await client

@@ -70,6 +70,11 @@ const KNOWN: Record<string, [Node[], Partial<Scenario>, withCatch: string, withU
     'failed',
     'blocked',
   ],
+  'a deploy that removes a call whose child runs': [
+    [{ op: 'call', id: 'pay' }, { op: 'refuse', id: '' }],
+    { disturbances: [{ request: 0, isAfter: true, what: { kind: 'remove', at: 0 } }], eventS: 1 },
+    'blocked',
+  ],
   'calls whose list a deploy reorders': [
     [{ op: 'items', id: 'link', items: ['ada', 'bob'], names: 'calls', checks: false }, nap],
     { disturbances: [{ request: 0, delayMs: 2500, what: { kind: 'reorder' } }] },

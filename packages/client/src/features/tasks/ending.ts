@@ -95,7 +95,8 @@ function blockOfWaiting(replay: Replay): Block | undefined {
     return guardBlock(replay, `the step "${due.values().next().value!.name}" would start`);
   for (const step of due) {
     const name = replay.rivalOf(step)?.name;
-    const message = `the wait "${step.name}" is for an event of the stored wait "${name}", which the code has not reached: roll back, or retry the job with force`;
+    const cause = step.isCancellable ? 'holds its event' : 'has an open child';
+    const message = `the step "${step.name}" would start, but the code has not reached the stored step "${name}", which ${cause}: roll back, or retry the job with force`;
     if (name !== undefined) return mismatch(name, message);
   }
   const isGivenUp = (name: string): boolean => replay.recordOf(name)?.entry.givenUp === true;

@@ -107,10 +107,13 @@ export class Replay implements HistoryListener {
     );
   }
 
-  /** A stored wait that the code has not reached, and which would keep an event from this one. */
-  rivalOf({ asked }: Step): StepRecord | undefined {
-    const rivals = asked.events?.flatMap((it) => this.history.holdersOf(it));
-    return rivals?.find(({ name }) => !this.names.has(name));
+  /** A stored step that the code has not reached: a wait that holds an event of this one, or an open call that this one may compensate. */
+  rivalOf({ asked, isCancellable }: Step): StepRecord | undefined {
+    const { history } = this;
+    const rivals = isCancellable
+      ? asked.events?.flatMap((it) => history.holdersOf(it))
+      : history.openCalls.values();
+    return rivals?.find(({ name, entry }) => !this.names.has(name) && !entry.shared);
   }
 
   /** Takes a step from {@link due}, and starts or rejects it. */
