@@ -27,6 +27,7 @@ export { findPoolOverride } from './admin/pool-overrides.ts';
 export { timelineBars } from './admin/timeline-bars.ts';
 export type { TimelineBar } from './admin/timeline-bars.ts';
 export { durationMs } from './input/arguments.ts';
+export { IGNORES_CONTEXT } from './platform/call-context.ts';
 export { encodeItem } from './produce/items.ts';
 export type { Item } from './produce/items.ts';
 export { QUEUE_OPTION_ROWS } from './queue/option-table.ts';

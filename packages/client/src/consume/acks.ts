@@ -67,8 +67,11 @@ export class Acks {
 
   /** Queues acks behind the earlier ones of the group. Undefined is queue mode. */
   add(group: string | undefined, leaseId: string | undefined, entry: AckEntry): void {
-    // Order matters only among the acks of one lease, and those come from one request of workerd.
-    const key = ISOLATES_REQUESTS ? `${leaseId ?? mintId()} ${group}` : group;
+    const context = this.#connection.callContext();
+    // Order matters only among the acks of one lease. Those belong to one tenant, and come from one request of workerd.
+    const isByLease = ISOLATES_REQUESTS || context?.isSingleUse === true;
+    if (context?.isSingleUse === false) entry.context = context;
+    const key = isByLease ? `${leaseId ?? mintId()} ${group}` : group;
     (this.#batchers.get(key) ?? this.#createBatcher(key, group)).add(entry);
   }
 

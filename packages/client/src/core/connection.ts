@@ -3,6 +3,8 @@
 import { fetchTransport } from '../http/fetch-transport.ts';
 import { HttpClient } from '../http/http-client.ts';
 import { JoiningTransport } from '../http/joining-transport.ts';
+import { contextSource } from '../platform/call-context.ts';
+import type { ContextSource } from '../platform/call-context.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 import { OptionalForm } from '../http/optional-form.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -16,6 +18,7 @@ export interface Connection {
   readonly settings: Settings;
   readonly platform: Platform;
   readonly http: HttpClient;
+  readonly callContext: ContextSource;
   /** The cheaper forms that the client uses for as long as they work. */
   readonly forms: Readonly<Record<'leaseAcks' | 'binaryPush' | 'framedPop', OptionalForm>>;
   readonly log: Log;
@@ -34,19 +37,21 @@ export function createConnection(settings: Settings, platform: Platform): Connec
     settings.fetch === undefined
       ? platform.createTransport(settings)
       : fetchTransport(settings.fetch, settings);
+  const callContext = contextSource(settings.fetch);
   const transport = ISOLATES_REQUESTS
     ? plain
     : new JoiningTransport(
         plain,
         platform,
         new OptionalForm(settings.timers),
-        settings.fetch !== undefined,
+        settings.fetch && callContext,
       );
   return {
     settings,
     // A `fetch` that needs no I/O would never let the event loop turn.
     platform:
       settings.fetch === undefined ? platform : { ...platform, afterContinuations: undefined },
+    callContext,
     log,
     telemetry,
     forms: {

@@ -3,6 +3,8 @@
 
 import { toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
+import { inContext } from '../platform/call-context.ts';
+import type { CallContext } from '../platform/call-context.ts';
 import type { Platform } from '../platform/platform.ts';
 import { unexpectedResponse } from './failures.ts';
 
@@ -15,6 +17,8 @@ export interface BatchEntry<Result> {
   /** About the length of the items as JSON. */
   readonly size: number;
   readonly count: number;
+  /** Entries share a request only if it is the same. */
+  context?: CallContext | undefined;
   /** The entry's results are `count` elements of `results`, starting at `from`. Must not throw. */
   resolve(results: readonly Result[], from: number): void;
   /** Must not throw. */
@@ -77,6 +81,7 @@ export class Batcher<Result, Entry extends BatchEntry<Result>> {
     let itemCount = 0;
     let size = 0;
     for (const entry of this.#waiting) {
+      if (entry.context !== this.#waiting[0]!.context) break;
       itemCount += entry.count;
       size += entry.size;
       if (taken > 0 && (itemCount > this.#itemsMax || isOverBatchLimit(itemCount, size))) break;
@@ -107,7 +112,7 @@ export async function deliver<Result, Entry extends BatchEntry<Result>>(
   if (entries.length === 0) return;
   let results: readonly Result[];
   try {
-    const body = await send(entries);
+    const body = await inContext(entries[0]!.context, () => send(entries));
     const count = entries.reduce((sum, entry) => sum + entry.count, 0);
     if (!Array.isArray(body) || body.length !== count) {
       throw unexpectedResponse('a list with one result per item', body);

@@ -1,6 +1,7 @@
 // Joins concurrent calls of one route into one request (docs/reference/binary-forms.md). It works on single attempts, so
 // each call keeps its own key, timeout, retries and result. A call that has no company is sent at once, as it is.
 
+import type { ContextSource } from '../platform/call-context.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { OptionalForm } from './optional-form.ts';
 import type { Exchange, Transport, TransportRequest, TransportResponse } from './transport.ts';
@@ -54,26 +55,32 @@ export class JoiningTransport implements Transport {
   readonly #inner: Transport;
   readonly #platform: Platform;
   readonly #form: OptionalForm;
-  readonly #isOwnFetch: boolean;
+  readonly #ownFetchContext: ContextSource | undefined;
   readonly #lines = new Map<string, Line>();
 
-  /** @param isOwnFetch it may throw at a body that is not JSON. Ephemeral calls could not be repeated then, so they go alone. */
-  constructor(inner: Transport, platform: Platform, form: OptionalForm, isOwnFetch = false) {
-    this.#isOwnFetch = isOwnFetch;
+  /** @param ownFetchContext given if the client has its own `fetch`. That may throw at a body that is not JSON. Ephemeral calls could not be repeated then, so they go alone. */
+  constructor(
+    inner: Transport,
+    platform: Platform,
+    form: OptionalForm,
+    ownFetchContext?: ContextSource,
+  ) {
+    this.#ownFetchContext = ownFetchContext;
     this.#inner = inner;
     this.#platform = platform;
     this.#form = form;
   }
 
   send(request: TransportRequest): Exchange {
-    const goesAlone = this.#isOwnFetch && request.path.includes('/ephemeral/');
+    const goesAlone = this.#ownFetchContext !== undefined && request.path.includes('/ephemeral/');
     const text =
       !goesAlone && JOINED_PATHS.has(request.path) && this.#form.isUsable
         ? textOf(request)
         : undefined;
     if (text === undefined) return this.#inner.send(request);
     const { baseUrl, path, headers } = request;
-    const name = `${baseUrl}${path} ${headers['queen-accept-late']} ${headers['authorization']}`;
+    const context = this.#ownFetchContext?.()?.id ?? '';
+    const name = `${baseUrl}${path}${context} ${headers['queen-accept-late']} ${headers['authorization']}`;
     const line = this.#lines.get(name) ?? { waiting: [], openCount: 0 };
     const exchange =
       line.openCount === 0 ? this.#inner.send(request) : this.#wait(line, request, text);

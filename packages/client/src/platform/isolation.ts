@@ -1,6 +1,7 @@
 // In workerd, timers and fetches belong to the incoming request that started them, and end with it. So a call must
 // never wait for the work of another request. Only calls of one turn of the event loop are known to share a request.
 
+import type { ContextSource } from './call-context.ts';
 import { WEB_PLATFORM } from './platform.ts';
 
 /** Whether the runtime is workerd, which runs Cloudflare Workers. */
@@ -11,11 +12,12 @@ export const ISOLATES_REQUESTS: boolean =
 let turnCount = 0;
 let turn: string | undefined;
 
-/** Calls may wait for each other only if they have the same scope. Outside workerd it is always empty. */
-export function callScope(): string {
-  if (!ISOLATES_REQUESTS) return '';
+/** Calls may wait for each other only if they have the same scope. It is empty outside workerd and the contexts of `contexts`. */
+export function callScope(contexts?: ContextSource): string {
+  const context = contexts?.()?.id ?? '';
+  if (!ISOLATES_REQUESTS) return context;
   if (turn === undefined) WEB_PLATFORM.defer(() => (turn = undefined));
-  return (turn ??= `:${(turnCount += 1)}`);
+  return (turn ??= `:${(turnCount += 1)}`) + context;
 }
 
 /** Joins entries into requests. */
@@ -25,13 +27,16 @@ export interface Sender<Entry> {
   drain(): Promise<void>;
 }
 
-/** One sender for each {@link callScope}. */
-export function scopedSender<Entry>(create: () => Sender<Entry>): Sender<Entry> {
-  if (!ISOLATES_REQUESTS) return create();
+/** One sender for each {@link callScope}, and for each context of `contexts`. */
+export function scopedSender<Entry>(
+  create: () => Sender<Entry>,
+  contexts?: ContextSource,
+): Sender<Entry> {
+  if (!ISOLATES_REQUESTS && contexts?.() === undefined) return create();
   const senders = new Map<string, Sender<Entry>>();
   return {
     add(entry) {
-      const scope = callScope();
+      const scope = callScope(contexts);
       const sender = senders.get(scope) ?? create();
       sender.add(entry);
       if (!senders.has(scope)) void sender.drain().then(() => senders.delete(scope));

@@ -2,8 +2,7 @@
 // retry only where the queue deduplicates, and the broker's memory for keys is bounded and shared.
 // So every push has a key, except to a busy queue that is known to deduplicate.
 
-import type { HttpClient } from '../http/http-client.ts';
-import type { Timers } from '../platform/time.ts';
+import type { Connection } from '../core/connection.ts';
 import { lookUpOptions } from '../queue/queue-options.ts';
 
 /** Messages sent under keys after which the options of their queue are looked up. */
@@ -25,24 +24,25 @@ interface QueueState {
 
 /** What one client knows about the deduplication of its queues. */
 export class KeyPolicy {
-  readonly #http: HttpClient;
-  readonly #timers: Timers;
+  readonly #connection: Connection;
   readonly #queues = new Map<string, QueueState>();
 
-  constructor(http: HttpClient, timers: Timers) {
-    this.#http = http;
-    this.#timers = timers;
+  constructor(connection: Connection) {
+    this.#connection = connection;
   }
 
   /** Whether a request with `count` messages for `queue` needs a key. */
   needsKey(queue: string, count: number): boolean {
+    const { http, callContext } = this.#connection;
+    // The name may mean another tenant's queue.
+    if (callContext()?.id) return true;
     const state = this.#stateOf(queue);
-    const nowMs = this.#timers.now();
+    const nowMs = http.now();
     if (nowMs - state.lookedUpAtMs < TRUST_MS) return !state.deduplicates;
     state.keyedCount += count;
     if (state.keyedCount > KEYED_MESSAGES_MAX) {
       Object.assign(state, { keyedCount: 0, lookedUpAtMs: nowMs, deduplicates: false });
-      void lookUpOptions(this.#http, queue).then((options) => {
+      void lookUpOptions(http, queue).then((options) => {
         state.deduplicates = (options?.dedupWindowSeconds ?? 0) >= DEDUP_WINDOW_SECONDS_MIN;
       });
     }

@@ -101,9 +101,11 @@ export class PushPipeline {
     /** The partitions of the skipped calls, and of those with a condition that were taken. */
     const closed = new Set<string>();
     const busy = [closed, ...this.#inFlight.map(({ partitions }) => partitions)];
-    let isConditional: boolean | undefined;
+    let first: PushEntry | undefined;
     for (const entry of this.#waiting) {
-      const isOtherKind = isConditional !== undefined && isConditional !== entry.isConditional;
+      const isOtherKind =
+        first !== undefined &&
+        (first.isConditional !== entry.isConditional || first.context !== entry.context);
       if (isOtherKind || ((busy.length > 1 || closed.size > 0) && usesAny(entry, busy))) {
         // With one request in flight, no call may overtake another.
         if (this.#requestsMax === 1) break;
@@ -117,8 +119,8 @@ export class PushPipeline {
       )
         break;
       if (batch.itemCount >= splitItems && !isWithin(entry, batch.partitions)) break;
-      isConditional = entry.isConditional;
-      if (isConditional) addPartitions(closed, entry);
+      first ??= entry;
+      if (entry.isConditional) addPartitions(closed, entry);
       batch.entries.push(entry);
       batch.itemCount += entry.count;
       batch.size += entry.size;

@@ -48,7 +48,7 @@ export class Producer {
   constructor(connection: Connection) {
     this.#connection = connection;
     this.buffers = new Buffers(connection.settings);
-    this.keys = new KeyPolicy(connection.http, connection.settings.timers);
+    this.keys = new KeyPolicy(connection);
     const send = (entries: readonly PushEntry[]): Promise<unknown> => this.#send(entries);
     const { platform, settings } = connection;
     this.#pipeline = scopedSender(
@@ -61,6 +61,7 @@ export class Producer {
   push(items: readonly Item[], settings: PushSettings): PushCall {
     const span = this.#connection.telemetry?.startSend(settings.queue, items.length);
     const call = new PushCall(items, span);
+    call.context = this.#connection.callContext();
     try {
       call.encoded = items.map(
         (item) =>
@@ -187,7 +188,7 @@ export class Producer {
       this.#send(entries, settings.retryDelayMillis),
     );
     for (const { call } of calls) {
-      const { size, count, items, encoded } = call;
+      const { size, count, items, encoded, context } = call;
       const resolve = (all: readonly PushResult[], from: number): void => {
         const results = all.slice(from, from + count);
         const error = refusalOf(items, results);
@@ -197,7 +198,7 @@ export class Producer {
       };
       const reject = (error: QueenError): void =>
         void dropped.push(this.reportDropped(pushedItems(items), error));
-      batcher.add({ size, count, encoded, isConditional: false, resolve, reject });
+      batcher.add({ size, count, encoded, context, isConditional: false, resolve, reject });
     }
     await batcher.drain();
     for (const { call } of calls) this.release(call.size);

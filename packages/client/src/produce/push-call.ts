@@ -4,6 +4,7 @@ import type { EncodedItem } from '../binary/push-body.ts';
 import type { SendSpan } from '../core/telemetry.ts';
 import { ConflictError, QueenError } from '../errors.ts';
 import type { BatchEntry } from '../http/batcher.ts';
+import type { CallContext } from '../platform/call-context.ts';
 import { partitionOf } from './items.ts';
 import type { Item } from './items.ts';
 import type { PushedItem, PushPromise, PushResult } from './push-types.ts';
@@ -29,6 +30,7 @@ export class PushCall implements PushEntry {
   size = 0;
   encoded: readonly EncodedItem[] = NO_ITEMS;
   isConditional = false;
+  context: CallContext | undefined;
   /** Where `size` is given back when the call ends. */
   reservation: { release(size: number): void } | undefined;
   callbacks: Callbacks | undefined;

@@ -2,6 +2,7 @@
 // reads no environment, listens for no signal and never exits: a failure goes to the caller.
 
 import { Queen } from '@queen-ts/client';
+import { IGNORES_CONTEXT } from '@queen-ts/client/internal';
 import { StorageError } from '@queen-ts/storage';
 import { readConfig } from '../config/config.ts';
 import { readBoolean } from '../config/environment.ts';
@@ -104,7 +105,8 @@ function startError(error: unknown): unknown {
 /** @param failed aborts with the cause when the node cannot go on. */
 function manage(node: RunningNode, failed: AbortSignal): EmbeddedBroker {
   const url = localUrl(node);
-  const fetch = node.certificate && ownFetch(node.certificate);
+  const fetch =
+    node.certificate && Object.assign(ownFetch(node.certificate), { [IGNORES_CONTEXT]: true });
   const client = new Queen({ url, fetch, handleSignals: false });
   const closing = Promise.withResolvers<void>();
   const failure = new Promise<never>((_resolve, reject) => {

@@ -8,6 +8,8 @@ import type { Sending } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
 import type { BodyOf, CallArguments, ResponseOf, Route } from '../../http/routes.ts';
 import { withMember } from '../../input/json-text.ts';
+import { inContext } from '../../platform/call-context.ts';
+import type { CallContext, ContextSource } from '../../platform/call-context.ts';
 import { callScope, scopedSender } from '../../platform/isolation.ts';
 import type { Sender } from '../../platform/isolation.ts';
 import { JOBS_MAX, responseParser } from './status.ts';
@@ -59,6 +61,7 @@ class Entry<Result> implements BatchEntry<Result> {
   readonly text: string;
   readonly size: number;
   readonly count = 1;
+  context: CallContext | undefined;
   readonly #pending: Pending | undefined;
   readonly #call = Promise.withResolvers<Result>();
 
@@ -106,9 +109,11 @@ export class Jobs {
   constructor(connection: Connection) {
     this.#connection = connection;
     this.#parseJson = responseParser(connection);
+    const { callContext } = connection;
+    // Submits keep their order across contexts.
     this.#submits = this.#sender((texts) => this.#postAll(api`/jobs`, texts));
-    this.#steps = this.#sender((texts) => this.#postAll(api`/jobs/steps`, texts));
-    this.#reads = this.#sender((ids) => this.#readAll(ids));
+    this.#steps = this.#sender((texts) => this.#postAll(api`/jobs/steps`, texts), callContext);
+    this.#reads = this.#sender((ids) => this.#readAll(ids), callContext);
   }
 
   /** Calls a job route, and parses the payloads and results in its response as those of messages. */
@@ -137,7 +142,7 @@ export class Jobs {
       const message = 'unconfirmed jobs have reached maxPendingBytes: await submit()';
       throw new QueenError('backpressure', message, { retryable: true });
     }
-    return add(this.#submits, text, pending);
+    return add(this.#submits, text, pending, this.#connection.callContext());
   }
 
   /** Stores or reads entries of a job's history. A repeat is safe. */
@@ -174,12 +179,16 @@ export class Jobs {
 
   /** Tells `waiter` of the end of a job. Returns the subscription that has the wait. */
   wait(id: string, waiter: Waiter): Subscription {
-    const scope = callScope();
+    const { callContext } = this.#connection;
+    const scope = callScope(callContext);
     if (this.#latest?.scope !== scope) this.#latest = { scope, subscriptions: [] };
     const { subscriptions } = this.#latest;
     let own = subscriptions.find((it) => it.hasRoomFor(id));
     if (own === undefined) {
-      own = new Subscription(this.#connection, this.#find.bind(this));
+      const context = callContext();
+      own = new Subscription(this.#connection, (body, sending) =>
+        inContext(context, () => this.#find(body, sending)),
+      );
       subscriptions.push(own);
     }
     own.add(id, waiter);
@@ -191,7 +200,10 @@ export class Jobs {
     return this.#submits.drain();
   }
 
-  #sender<Result>(send: (texts: string[]) => Promise<Result[]>): Sender<Entry<Result>> {
+  #sender<Result>(
+    send: (texts: string[]) => Promise<Result[]>,
+    contexts?: ContextSource,
+  ): Sender<Entry<Result>> {
     const sendAll = (entries: readonly Entry<Result>[]): Promise<Result[]> =>
       send(entries.map(({ text }) => text));
     return scopedSender(
@@ -199,6 +211,7 @@ export class Jobs {
         new Batcher<Result, Entry<Result>>(this.#connection.platform, sendAll, {
           itemsMax: JOBS_MAX,
         }),
+      contexts,
     );
   }
 
@@ -238,8 +251,10 @@ function add<Result>(
   sender: Sender<Entry<Result>>,
   text: string,
   pending?: Pending,
+  context?: CallContext,
 ): Promise<Result> {
   const entry = new Entry<Result>(text, pending);
+  entry.context = context;
   sender.add(entry);
   return entry.promise;
 }

@@ -66,7 +66,7 @@ export class Requests {
     const id = mintId();
     const { timers } = this.#connection.settings;
     const endMs = timers.now() + timeoutMs;
-    const replyTo = (this.#partition ??= mintId()) + callScope();
+    const replyTo = (this.#partition ??= mintId()) + callScope(this.#connection.callContext);
     const attempt = (): Promise<unknown> => {
       const leftMs = Math.max(1, Math.ceil(endMs - timers.now()));
       const headers = { ...own, [REPLY_TO]: replyTo, [REPLY_TIMEOUT]: String(leftMs) };

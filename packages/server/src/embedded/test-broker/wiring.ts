@@ -2,6 +2,7 @@
 
 import { Queen } from '@queen-ts/client';
 import type { QueenOptions, Timers } from '@queen-ts/client';
+import { IGNORES_CONTEXT } from '@queen-ts/client/internal';
 import { fileURLToPath } from 'node:url';
 import { readConfig } from '../../config/config.ts';
 import type { Config } from '../../config/config.ts';
@@ -64,6 +65,7 @@ function assemble(node: MemoryNode): TestBroker {
   };
   const fetch: TestBroker['fetch'] = async (input, init) =>
     node.respond(new Request(typeof input === 'string' ? new URL(input, BASE_URL) : input, init));
+  Object.assign(fetch, { [IGNORES_CONTEXT]: true });
   const clients: Queen[] = [];
   const connect: TestBroker['connect'] = (options) => {
     const name = WIRING_OPTIONS.find(
