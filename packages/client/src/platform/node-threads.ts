@@ -3,11 +3,21 @@
 import { availableParallelism } from 'node:os';
 import type { Threads } from './platform.ts';
 
+/** The global that a thread of tasks has. Every copy of the SDK sees it. */
+const IN_THREAD = 'queen-ts.thread';
+
+const NESTED =
+  'work() with a module was called in a thread of tasks, which would start threads without end: move that call to another file than the tasks';
+
 const BOOTSTRAP = `
-const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
+const { parentPort, workerData: url } = process.getBuiltinModule('node:worker_threads');
 const { AsyncLocalStorage } = process.getBuiltinModule('node:async_hooks');
 const serve = Symbol.for('queen-ts.serve');
-import(workerData).then((exports) => {
+const thread = (globalThis[Symbol.for('${IN_THREAD}')] = {});
+import(url).then(async (exports) => {
+  // A worker starts a moment after the call of work().
+  await new Promise(setImmediate);
+  if (thread.refusal) throw thread.refusal;
   const values = Object.values({ ...exports.default, ...exports }).flat();
   const tasks = [...new Set(values)].filter((it) => it?.[serve]);
   if (tasks.length === 0) throw new Error('it exports no task that has code');
@@ -23,6 +33,8 @@ import(workerData).then((exports) => {
 export const NODE_THREADS: Threads = {
   coreCount: () => availableParallelism(),
   start(url, onMessage, onEnd) {
+    const outer = Reflect.get(globalThis, Symbol.for(IN_THREAD)) as { refusal?: Error } | undefined;
+    if (outer !== undefined) throw (outer.refusal = new Error(NESTED));
     // Some runtimes that load this entry lack the module.
     const { Worker } = process.getBuiltinModule('node:worker_threads');
     const thread = new Worker(BOOTSTRAP, { eval: true, workerData: url });
