@@ -19,3 +19,20 @@ test("Neon's HTTP driver is refused, also under Drizzle", async () => {
   for (const it of [client, { execute() {}, session: { client } }])
     await expect(new Outbox().send(it, 'q', 1)).rejects.toThrow("Neon's HTTP driver");
 });
+
+test.each([
+  [
+    'parses texts that look like JSON',
+    (name, text) => [name, /^[[{]/.test(text) ? JSON.parse(text) : text],
+  ],
+  ['renames columns', (name, text) => [name.toUpperCase(), text]],
+])('the status is read through a connection that %s', async (_, change) => {
+  const status = { pending: 1, refusedRows: [{ partition: '{"a":1}' }] };
+  const query = async (sql: string) => {
+    if (sql.endsWith(' AS home')) return [Object.fromEntries([change('home', 'app')])];
+    expect(sql).toContain('"app"."queen_outbox"');
+    const prefix = /SELECT (?:'(\w+)' \|\| )?json_build_object/.exec(sql)![1] ?? '';
+    return [Object.fromEntries([change('status', prefix + JSON.stringify(status))])];
+  };
+  expect(await new Outbox().status({ query })).toEqual(status);
+});

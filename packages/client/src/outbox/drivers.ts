@@ -49,6 +49,11 @@ export function transactionQueryOf(connection: AnyDatabase): Query {
   );
 }
 
+/** The only column of a row. Applications change how their driver names columns. */
+export function textOfRow(row: unknown): string {
+  return Object.values(row as Record<string, string>)[0]!;
+}
+
 function queryWith(driver: Driver): Query {
   return async (text, value) => {
     const result = await driver.run(text, value === undefined ? [] : [value]);

@@ -1,5 +1,6 @@
 // What waits in an outbox, for people and for Prometheus.
 
+import { textOfRow } from './drivers.ts';
 import type { Query } from './drivers.ts';
 import { bytesOf, isEncodingError, literal } from './sql.ts';
 import { LEASE_IS_VALID } from './store.ts';
@@ -8,6 +9,9 @@ import type { Table } from './table.ts';
 
 /** How many pages of the table an estimate reads. */
 const SAMPLED_PAGES = 200;
+
+/** Keeps a driver's plugin from taking the status for JSON, and parsing it with the texts in it. */
+const PREFIX = 'status';
 
 /** How much of the table one reading covers. */
 interface Extent {
@@ -62,7 +66,7 @@ export async function readStatus(
     if (!isEncodingError(error)) throw error;
     return query(statusSql(table, extent, (column) => bytesOf(column, 'escape')));
   });
-  return JSON.parse((rows[0] as { status: string }).status) as OutboxStatus;
+  return JSON.parse(textOfRow(rows[0]).slice(PREFIX.length)) as OutboxStatus;
 }
 
 /** The result is text, because applications change how their driver parses other types. */
@@ -81,7 +85,7 @@ function statusSql(
   const estimate = (count: string): string =>
     `(SELECT round(count(${count}) / (${share})) FROM ${rows} TABLESAMPLE SYSTEM (100 * ${share}) REPEATABLE (0))`;
   return `WITH refused_rows AS (${first('error IS NOT NULL', 'queue, partition, id')})
-    SELECT json_build_object(
+    SELECT '${PREFIX}' || json_build_object(
       'pending', greatest(ready.count + held.count, CASE WHEN is_estimate THEN ${estimate('*')} END),
       'refused', greatest(refused.count, CASE refused.count WHEN ${counted} THEN ${estimate('error')} END),
       'isEstimate', is_estimate,

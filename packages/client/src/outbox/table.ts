@@ -1,6 +1,7 @@
 // The outbox's tables: their names, and the SQL that creates and upgrades them.
 
 import { invalidArgument } from '../errors.ts';
+import { textOfRow } from './drivers.ts';
 import type { Query } from './drivers.ts';
 import type { PostgresClient } from './postgres.ts';
 import { literal, noTransactionTimeout } from './sql.ts';
@@ -75,7 +76,7 @@ export async function locate(table: Table, query: Query): Promise<Table> {
     await checkUrlSchema(table, query);
   if (table.home === undefined) return table;
   const [row] = await query(`SELECT ${table.home} AS home`);
-  return tableNamed(table.name, (row as { home: string }).home);
+  return tableNamed(table.name, textOfRow(row));
 }
 
 /** Some writers follow a URL's `schema`, as Prisma 6 does, and others the search path, as Prisma 7 and `pg` do. */
@@ -83,7 +84,7 @@ async function checkUrlSchema({ name, urlSchema }: Table, query: Query): Promise
   if ((await query(`SELECT 1 WHERE current_schema() = ${literal(urlSchema!)}`)).length > 0) return;
   const found = await query(`SELECT relnamespace::regnamespace::text || '.' || relname AS name
     FROM pg_class WHERE relname = '${name}' AND relkind IN ('r', 'p') ORDER BY 1 LIMIT 10`);
-  const names = found.map((it) => (it as { name: string }).name).join(', ');
+  const names = found.map(textOfRow).join(', ');
   throw invalidArgument(
     `the URL has schema=${urlSchema}, but the search path begins elsewhere, so writers may use another table: ` +
       `give writers, relays and commands the same table as schema.name, with the option table or --table${names && ` (the database has ${names})`}`,

@@ -5,7 +5,7 @@ import prisma from '@prisma/client';
 import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres';
 import { drizzle as drizzleOnPostgres } from 'drizzle-orm/postgres-js';
 import knex from 'knex';
-import { Kysely, PostgresDialect } from 'kysely';
+import { Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
 import pg from 'pg';
 import pgPromise from 'pg-promise';
 import postgres from 'postgres';
@@ -41,6 +41,7 @@ export const ORMS = {
   Kysely(connectionString) {
     const db = new Kysely({
       dialect: new PostgresDialect({ pool: new pg.Pool({ connectionString }) }),
+      plugins: [new ParseJSONResultsPlugin()],
     });
     return {
       pools: [db],
