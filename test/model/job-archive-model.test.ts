@@ -11,6 +11,7 @@ import {
   readHistories,
   readJob,
   readJobPage,
+  readRetryFacts,
 } from '@queen-ts/engine';
 import {
   ackCommand,
@@ -248,7 +249,10 @@ class Twin {
     const released = [];
     const filter = this.#filter();
     this.seen.push(this.#list(filter), completed(countJobsIn(this.#view, filter)));
-    const all = this.#list({}).map((id) => completed(readJob(this.#view, id, true)));
+    const all = this.#list({}).map((id) => ({
+      ...completed(readJob(this.#view, id, true)),
+      deadLetter: completed(readRetryFacts(this.#view, id)).deadLetter,
+    }));
     const mayRun = all.filter(({ job, deadLetter }) => job.finishedUs === 0 || deadLetter);
     for (const { job, deadLetter, message, ...view } of all) {
       const { id, state, attempts, step, result, error } = job;

@@ -2,7 +2,7 @@
 // and which records a removal must and must not take.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { completed, readJob, readJobPage } from '@queen-ts/engine';
+import { completed, readJobPage, readRetryFacts } from '@queen-ts/engine';
 import {
   ackCommand,
   dump,
@@ -331,7 +331,7 @@ class Run {
   replay(): void {
     const [job] = this.#where((it) => it.state === 'failed' && !it.isHeld && !it.isRemoved);
     if (job === undefined) return;
-    const id = completed(readJob(this.#driver.engine.view(0), job.id)).deadLetter;
+    const id = completed(readRetryFacts(this.#driver.engine.view(0), job.id)).deadLetter;
     const isRetry = this.#dice.chance(0.5);
     this.#plan({
       kind: 'replayDeadLetter',

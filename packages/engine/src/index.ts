@@ -12,6 +12,7 @@ export type { HistoryPage } from './features/jobs/queries/history.ts';
 export { countJobsIn, readJobPage } from './features/jobs/queries/list.ts';
 export {
   readJob,
+  readRetryFacts,
   readJobCounts,
   readJobsById,
   readJobTotals,

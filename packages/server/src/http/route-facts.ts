@@ -40,7 +40,7 @@ export interface RouteFacts extends Operation {
   readonly countsOwnResponse?: true;
   /** One request may hold several calls. */
   readonly takesJoinedCalls?: true;
-  /** It returns pages, though it is a `POST` that needs more than `read-only`. */
+  /** It returns pages or large values, though it is a `POST` that needs more than `read-only`. */
   readonly returnsPages?: true;
   /** Also served while the node waits for its cluster: it needs neither a leader nor current state. */
   readonly servesWithoutLeader?: true;

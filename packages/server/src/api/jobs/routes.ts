@@ -322,6 +322,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...WRITE,
     on: 'POST /api/v1/jobs/:jobId/cancel',
     id: 'cancelJob',
+    returnsPages: true,
     openTo: 'clients',
     summary: 'Cancels a job, so that it is not delivered any more.',
     query: {
@@ -350,6 +351,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...WRITE,
     on: 'POST /api/v1/jobs/:jobId/retry',
     id: 'retryJob',
+    returnsPages: true,
     summary: 'Runs a failed job again.',
     query: { dependents: parameter.flag('Also opens the jobs again that have failed with it.') },
     responses: {
@@ -408,6 +410,7 @@ export const JOBS_API = feature({ section: 'Jobs', scope: 'tenant', schemas }, [
     ...WRITE,
     on: 'POST /api/v1/jobs/steps',
     id: 'writeJobSteps',
+    returnsPages: true,
     mountPath: '/api/v1/jobs/:jobId',
     openTo: 'clients',
     input: { createsNames: true, reviewsBodyOnDemand: true },

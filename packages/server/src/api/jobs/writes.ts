@@ -1,7 +1,7 @@
 // Retries and completes jobs, and takes their progress.
 
 import { parseUuid } from '@queen-ts/base';
-import { readJob } from '@queen-ts/engine';
+import { readJob, readRetryFacts } from '@queen-ts/engine';
 import { BrokerError, parseReport, ZERO_ID } from '@queen-ts/protocol';
 import type { JobHolder } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
@@ -22,7 +22,7 @@ export async function retryJob({
   params: { jobId: id },
   query: { dependents },
 }: Call<{ jobId: string }, { dependents: boolean }>): Promise<Shown<typeof RetriedJob>> {
-  const found = await readState(edge, (view) => readJob(view, id), 'leader');
+  const found = await readState(edge, (view) => readRetryFacts(view, id), 'leader');
   if (found.compensated)
     throw new BrokerError(
       'job_not_retryable',

@@ -140,6 +140,34 @@ test.each([
   expect(edge.responses.lateBytes).toBe(0);
 });
 
+test.each(['retry', 'cancel'])('%s of a job waits for the room of its result', async (action) => {
+  const { edge, send, textOf, useUpShare } = await startNode();
+  await textOf(['POST', '/jobs', { jobs: [{ id: 'j', queue: 'q', payload: 1 }] }]);
+  const [message] = JSON.parse(await textOf(['GET', '/pop/queue/q?wait=false'])).messages;
+  await textOf(['POST', '/ack', { ...message, result: 'x'.repeat(2 ** 20) }]);
+  const giveBack = useUpShare();
+  const response = send(['POST', `/jobs/j/${action}`]);
+  const waits = eventually(() => expect(edge.responses.waiterCount).toBe(1));
+  expect(await Promise.race([response.then((it) => it.status), waits])).toBeUndefined();
+  giveBack();
+  expect((await (await response).json()).job.result).toHaveLength(2 ** 20);
+  await eventually(() => expect(edge.responses.usedBytes).toBe(0));
+  expect(edge.responses.lateBytes).toBe(0);
+});
+
+test('a worker that reads a history waits for its room', async () => {
+  const { edge, send, textOf, useUpShare } = await startNode();
+  await textOf(['POST', '/jobs', { jobs: [{ id: 'j', queue: 'q', payload: 1 }] }]);
+  await textOf(['POST', '/jobs/j/events', { name: 'e', data: 'x'.repeat(900_000) }]);
+  const [{ leaseId }] = JSON.parse(await textOf(['GET', '/pop/queue/q?wait=false'])).messages;
+  const giveBack = useUpShare();
+  const response = send(['POST', '/jobs/steps', { jobs: [{ id: 'j', leaseId, from: 0 }] }]);
+  const waits = eventually(() => expect(edge.responses.waiterCount).toBe(1));
+  expect(await Promise.race([response.then((it) => it.status), waits])).toBeUndefined();
+  giveBack();
+  expect((await (await response).text()).length).toBeGreaterThan(900_000);
+});
+
 test('a response that is being built keeps its room after its client has left', async () => {
   const { edge } = await startNode();
   const outgoing = Object.assign(new EventEmitter(), { closed: false, req: { socket: {} } });

@@ -168,23 +168,33 @@ export function* readJob(
   view: EngineView,
   id: string,
   withMessage = false,
-): Read<
-  JobView & {
-    readonly deadLetter: Id128 | undefined;
-    readonly mayKeepMessage: boolean;
-    readonly message: JobMessage | undefined;
-  }
-> {
+): Read<JobView & { readonly message: JobMessage | undefined }> {
+  if (view.spend(JOB_READ_UNITS)) yield;
+  const job = requireJob(view, id);
+  const message = withMessage ? messageOf(view, job) : undefined;
+  if (message !== undefined) view.keep(message.payload.length + message.headers.length);
+  return { ...viewOfJob(view, job), message };
+}
+
+/** What decides how a job is retried. It loads none of the job's data. Throws `job_not_found`. */
+export function* readRetryFacts(
+  view: EngineView,
+  id: string,
+): Read<{
+  readonly compensated: boolean;
+  readonly deadLetter: Id128 | undefined;
+  readonly mayKeepMessage: boolean;
+}> {
   if (view.spend(JOB_READ_UNITS)) yield;
   const { state } = view;
   const job = requireJob(view, id);
+  const hasFailed = job.state === 'failed';
   const letterRow = job.letter && state.deadLetters.numbers.get(job.letter);
-  const deadLetter =
-    letterRow === 0 || job.state !== 'failed' ? undefined : deadLetterId(state, letterRow);
-  const message = withMessage ? messageOf(view, job) : undefined;
-  if (message !== undefined) view.keep(message.payload.length + message.headers.length);
-  const mayKeepMessage = hasFlag(job, JOB_FLAG.DEPENDENT);
-  return { ...viewOfJob(view, job), deadLetter, mayKeepMessage, message };
+  return {
+    compensated: hasFailed && hasFlag(job, JOB_FLAG.COMPENSATED),
+    deadLetter: letterRow === 0 || !hasFailed ? undefined : deadLetterId(state, letterRow),
+    mayKeepMessage: hasFlag(job, JOB_FLAG.DEPENDENT),
+  };
 }
 
 function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefined {
