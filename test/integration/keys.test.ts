@@ -590,3 +590,29 @@ describe('apply checks keys before its first change', () => {
       expect((await call(await sign(claims), 'POST configure/check', { key })).status).toBe(403);
   });
 });
+
+test.each([
+  ['a subscription', (i: number) => ({ subscription: `s${i}`, timeout: 0 })],
+  ['long polls', () => ({ timeout: 60_000 })],
+])("tokens that wait for jobs with %s leave room for others' waits", async (_, optionsOf) => {
+  const { broker, admin, call, adminToken } = await start();
+  const ids = Array.from({ length: 1000 }, (_id, i) => `j${i}`);
+  const grants = [{ queue: 'inbox', ops: ['read'] }];
+  const { secret } = await admin.keys.create({ name: 'readers', grants });
+  await call(adminToken, 'POST jobs', { jobs: ids.map((id) => ({ id, ...item('p') })) });
+  const tokenOf = async (sub: string) => (await call(secret, 'POST tokens', { sub })).json.token;
+  const wait = (token, i) => call(token, 'POST jobs/read', { ids, wait: true, ...optionsOf(i) });
+  /** Waits until it is refused. */
+  const fill = async (token) => {
+    let isRefused = false;
+    for (let i = 0; !isRefused; i += 1) {
+      void wait(token, i).then(({ status }) => (isRefused ||= status === 429));
+      await call(token, 'GET jobs/j0');
+    }
+  };
+  for (const sub of 'abcdef') await fill(await tokenOf(sub));
+  const waits = [wait(adminToken, 0), wait(await tokenOf('z'), 0)];
+  await call(adminToken, 'GET jobs/j0');
+  await broker.clock.advance(60_000);
+  expect((await Promise.all(waits)).map(({ status }) => status)).toEqual([200, 200]);
+});

@@ -58,8 +58,8 @@ export { randomBelow, SeededRng } from './rng.ts';
 export type { Rng } from './rng.ts';
 export { SharedRing, unshared } from './shared-ring.ts';
 export type { RingMemory } from './shared-ring.ts';
-export { shareOf, Shares } from './shares.ts';
-export type { Caller, Tally } from './shares.ts';
+export { shareOf, Shares, WaitShares } from './shares.ts';
+export type { Caller, Tally, TokenHolder } from './shares.ts';
 export { Slab } from './slab.ts';
 export { substringTest } from './text-search.ts';
 export {

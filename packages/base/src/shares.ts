@@ -76,3 +76,50 @@ class LocalTally implements Tally {
     else this.#named.set(caller, sum);
   }
 }
+
+/** Whom a client token stands for. */
+export interface TokenHolder {
+  readonly tenant: string;
+  /** Its key and its subject. */
+  readonly name: string;
+}
+
+/** One holder of client tokens may take this part of a budget. */
+const HOLDER_SHARE = 1 / 32;
+
+/**
+ * {@link Shares} for waits, which client tokens can keep for long at no cost. Anybody may get such a token, so all of
+ * a tenant's count as one caller apart from its servers, and each holder has a small part.
+ */
+export class WaitShares {
+  readonly #shares: Shares;
+  readonly #holders = new LocalTally();
+  readonly #holderMax: number;
+
+  constructor(max: number) {
+    this.#shares = new Shares(max);
+    this.#holderMax = max * HOLDER_SHARE;
+  }
+
+  fits(caller: Caller, holder: TokenHolder | undefined, amount: number): boolean {
+    if (holder === undefined) return this.#shares.fits(caller, amount);
+    const own = this.#holders.of(holder.name);
+    const isWithinPart = own === 0 || amount === 0 || own + amount <= this.#holderMax;
+    return isWithinPart && this.#shares.fits(callerOfTokens(holder), amount);
+  }
+
+  take(caller: Caller, holder: TokenHolder | undefined, amount: number): void {
+    if (holder !== undefined) this.#holders.add(holder.name, amount);
+    this.#shares.take(holder === undefined ? caller : callerOfTokens(holder), amount);
+  }
+
+  giveBack(caller: Caller, holder: TokenHolder | undefined, amount: number): void {
+    if (holder !== undefined) this.#holders.add(holder.name, -amount);
+    this.#shares.giveBack(holder === undefined ? caller : callerOfTokens(holder), amount);
+  }
+}
+
+/** No other caller begins with a line feed. */
+function callerOfTokens({ tenant }: TokenHolder): Caller {
+  return `\n${tenant}`;
+}
