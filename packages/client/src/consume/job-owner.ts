@@ -56,7 +56,7 @@ export abstract class JobOwner implements JobHost {
   protected readonly persistence: Persistence;
   /** False in pop mode, and before the first delivery. */
   protected isOrdered = false;
-  /** Jobs whose handlers run on after their cancellation. They take no slot. */
+  /** Jobs whose handlers run on after their cancellation, or wait for a queued job of this worker. They take no slot. */
   protected overrunCount = 0;
   readonly #trace: ConsumedMessage['trace'];
   #renewals: Renewals | undefined;
@@ -92,6 +92,10 @@ export abstract class JobOwner implements JobHost {
   /** Whether it has a job that can be expected to end. */
   get isWorking(): boolean {
     return this.jobs.size > this.overrunCount;
+  }
+
+  consumes(queue: string): boolean {
+    return queue === this.settings.queue;
   }
 
   countOverrun(change: 1 | -1): void {

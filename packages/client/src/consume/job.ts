@@ -40,8 +40,6 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly retryWaits: RetryWaits;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
-  /** Adds or removes a handler that runs on after its cancellation. */
-  countOverrun(change: 1 | -1): void;
   /** The job has ended and every ack of it has its result. */
   onConfirmed(job: Job): void;
 }

@@ -15,7 +15,7 @@ export interface CallContext {
 /** Gives the current context, or undefined if no request depends on it. */
 export type ContextSource = () => CallContext | undefined;
 
-/** Marks a `fetch` of ours, which reads no context. */
+/** Marks a `fetch` of ours, which reads no context, or an `AsyncLocalStorage` of ours, which no `fetch` reads. */
 export const IGNORES_CONTEXT: unique symbol = Symbol.for('queen-ts.ignores-context');
 
 /** The store of each `AsyncLocalStorage`. */
@@ -44,7 +44,9 @@ export function contextSource(fetch: object | undefined): ContextSource {
   });
   // Node makes a new frame whenever it leaves a store, so equal frames are common.
   const find = (frame: Frame): CallContext => {
-    const stores = [...frame].filter(([, store]) => store !== undefined);
+    const stores = [...frame].filter(
+      ([key, store]) => store !== undefined && !(IGNORES_CONTEXT in key),
+    );
     const isSame = (others: Stores): boolean =>
       others.length === stores.length && others.every(([key, store]) => frame.get(key) === store);
     let context = recent.find(([others]) => isSame(others))?.[1];

@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import { setImmediate } from 'node:timers';
 import zlib from 'node:zlib';
 import { nodeTransport } from '../http/node-transport.ts';
+import { IGNORES_CONTEXT } from './call-context.ts';
 import { onShutdown } from './node-signals.ts';
 import { NODE_THREADS } from './node-threads.ts';
 import { isPermitted } from './permissions.ts';
@@ -24,6 +25,7 @@ export const NODE_PLATFORM: Platform = {
   onShutdown,
   processName: () => `${host()}:${process.pid}`,
   steps: { whenSettled, scope: new AsyncLocalStorage<symbol>() },
+  runningJob: Object.assign(new AsyncLocalStorage(), { [IGNORES_CONTEXT]: true }),
   threads: NODE_THREADS,
 };
 

@@ -60,6 +60,8 @@ export interface Platform {
   /** Undefined where the runtime has no Zstandard. */
   readonly compress?: Compress | undefined;
   readonly steps: StepSupport;
+  /** Like `AsyncLocalStorage`: the job of a task whose code runs. */
+  readonly runningJob?: { run(job: object, fn: () => unknown): unknown; getStore(): unknown };
   readonly threads?: Threads | undefined;
 }
 

@@ -14,6 +14,7 @@ import { api } from '../../http/paths.ts';
 import type { ResponseOf } from '../../http/routes.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
 import type { Jobs } from './jobs.ts';
+import type { Lender } from './lent-slots.ts';
 import { NO_RESULT, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled, JOBS_MAX } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
@@ -44,7 +45,7 @@ export const SUSPENDED = Symbol('suspended');
 type ResultPage = ResponseOf<'GET /api/v1/jobs/:jobId/results'>;
 
 /** What an attempt needs of its worker. */
-export interface AttemptHost extends AckHost {
+export interface AttemptHost extends AckHost, Lender {
   readonly claims: Claims;
   readonly jobRoutes: Jobs;
   readonly pauses: GroupPauses;
@@ -113,7 +114,9 @@ export class Attempt {
     runningJobs.set(this.#message, this.#host.claims);
     let result: unknown;
     try {
-      result = call();
+      const host = this.#host;
+      const scope = host.settings.replaysSteps ? host.connection.platform.runningJob : undefined;
+      result = scope === undefined ? call() : scope.run({ host, id: this.#id }, call);
       // No timer can fire while a synchronous handler runs.
       if (typeof (result as PromiseLike<unknown> | undefined)?.then === 'function') {
         this.#scheduleTick();

@@ -4,6 +4,8 @@ import type { ClientParts } from '../../core/client-parts.ts';
 import { QueenError } from '../../errors.ts';
 import { aborted } from '../../http/http-client.ts';
 import { durationMs, knownKeys, wholeNumber } from '../../input/arguments.ts';
+import { lendWhileQueued } from './lent-slots.ts';
+import type { RunningJob } from './lent-slots.ts';
 import { isOpen } from './status.ts';
 import type { JobEnd, JobStatus } from './status.ts';
 import type { Subscription, Waiter } from './subscription.ts';
@@ -25,6 +27,7 @@ export class ResultWait implements Waiter {
   readonly #reject: (error: QueenError) => void;
   #subscription: Subscription | undefined;
   #endOptions: (() => void) | undefined;
+  #endLending: (() => void) | undefined;
   #isOver = false;
 
   constructor(
@@ -44,6 +47,11 @@ export class ResultWait implements Waiter {
     knownKeys('result()', options, OPTIONS);
     if (options.timeout !== undefined || options.signal !== undefined) this.#obey(options);
     this.#subscribe();
+    const { connection, consumers } = this.#parts;
+    const job = connection.platform.runningJob?.getStore() as RunningJob | undefined;
+    if (job === undefined) return;
+    const read = (): Promise<JobStatus | undefined> => consumers.jobRoutes.read(this.#id);
+    this.#endLending = lendWhileQueued(job, read, this.reject.bind(this));
   }
 
   resolve(end: JobEnd): void {
@@ -55,6 +63,7 @@ export class ResultWait implements Waiter {
     if (end.state !== 'completed' || end.resultLost) return this.reject(errorOf(end));
     this.#isOver = true;
     this.#endOptions?.();
+    this.#endLending?.();
     this.#resolve(end.result);
   }
 
@@ -62,6 +71,7 @@ export class ResultWait implements Waiter {
     this.#isOver = true;
     this.#subscription?.remove(this.#id, this);
     this.#endOptions?.();
+    this.#endLending?.();
     this.#reject(error);
   }
 

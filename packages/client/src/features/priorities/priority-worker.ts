@@ -85,6 +85,10 @@ export class PriorityWorker implements SourceHost {
     this.#finish(this.#error);
   }
 
+  consumes(queue: string): boolean {
+    return this.#priorities.some((it) => it.queue === queue);
+  }
+
   /** Slots that become free in the same turn share one pop. */
   pumpSoon(): void {
     if (this.#isPumpDue) return;

@@ -21,6 +21,7 @@ export interface SourceHost {
   readonly listeners: Listeners;
   readonly polling: Polling;
   readonly suspects: Suspects;
+  consumes(queue: string): boolean;
   pumpSoon(): void;
   stop(error: QueenError): void;
 }
@@ -78,6 +79,10 @@ export class Source extends JobOwner {
       if (!this.#busyPartitions.has(job.exclusivePartition ?? '')) return job;
     }
     return undefined;
+  }
+
+  override consumes(queue: string): boolean {
+    return this.#host.consumes(queue);
   }
 
   onAcksDue(): void {
