@@ -1,7 +1,7 @@
 // The broker's interface to the HTTP edge. It takes commands and returns their outcomes once
 // everything that they depend on is durable on a quorum. It knows nothing of HTTP.
 
-import type { Caller, StoredBlocks } from '@queen-ts/base';
+import type { Caller, StoredBlocks, TokenHolder } from '@queen-ts/base';
 import type {
   Calendar,
   Command,
@@ -100,6 +100,8 @@ export interface WaitOptions {
   readonly signal: CancelSignal;
   /** The caller whose share of the watched partitions is used. */
   readonly caller?: Caller;
+  /** Set for a client token. */
+  readonly holder?: TokenHolder | undefined;
 }
 
 /** What `/health` and the metrics show. */

@@ -1,7 +1,7 @@
 // Waiting fetches: reads that wait for messages past an offset. The watch polls the partitions'
 // tails at a bounded rate. It needs no signals from the engine, so it works the same on every node.
 
-import { Shares } from '@queen-ts/base';
+import { WaitShares } from '@queen-ts/base';
 import {
   highWatermark,
   isHandedOver,
@@ -41,7 +41,7 @@ export interface AppendWatchParts {
 export class AppendWatch {
   readonly #parts: AppendWatchParts;
   readonly #waits = new Set<Wait>();
-  readonly #watched: Shares;
+  readonly #watched: WaitShares;
   /** These are woken by events, and never polled. */
   readonly #jobWaits = new Set<Wait>();
   readonly #jobs = new JobWatch();
@@ -50,7 +50,7 @@ export class AppendWatch {
 
   constructor(parts: AppendWatchParts) {
     this.#parts = parts;
-    this.#watched = new Shares(parts.limits.watchedPartitionsMax);
+    this.#watched = new WaitShares(parts.limits.watchedPartitionsMax);
   }
 
   /** The number of waiting reads. */
@@ -72,7 +72,7 @@ export class AppendWatch {
     const waits = jobMark === undefined ? this.#waits : this.#jobWaits;
     const weight =
       jobMark === undefined ? marks.length : Math.ceil(jobMark.jobs.length / JOBS_PER_PARTITION);
-    if (!this.#watched.fits(options.caller, weight)) throw tooManyWaits();
+    if (!this.#watched.fits(options.caller, options.holder, weight)) throw tooManyWaits();
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const hasUnknown = marks.some((mark) => 'partition' in mark && mark.partition === 0);
     const wait: Wait = {
@@ -81,7 +81,7 @@ export class AppendWatch {
       end: (isChanged) => {
         if (!waits.delete(wait)) return;
         if (jobMark !== undefined) this.#jobs.remove(jobMark, wake);
-        this.#watched.giveBack(options.caller, weight);
+        this.#watched.giveBack(options.caller, options.holder, weight);
         cancel();
         options.signal.removeEventListener('abort', giveUp);
         resolve(isChanged);
@@ -92,7 +92,7 @@ export class AppendWatch {
     const cancel = scheduler.after(options.waitUs, giveUp);
     options.signal.addEventListener('abort', giveUp, { once: true });
     waits.add(wait);
-    this.#watched.take(options.caller, weight);
+    this.#watched.take(options.caller, options.holder, weight);
     if (jobMark === undefined) this.changed();
     else this.#jobs.add(now, jobMark, wake);
     return promise;

@@ -27,9 +27,10 @@ export async function awaitSubscribed(
   { name, resumes, ids, timeoutMs = JOB_WAIT_MS.default }: SubscribedWait,
 ): Promise<Ends | undefined> {
   const { clock, caller, jobSubscriptions } = edge;
-  const { subject } = principalOf(exchange);
+  const { subject, session } = principalOf(exchange);
   const subscription = jobSubscriptions.enter({
     caller,
+    holder: session?.holder,
     subject,
     name,
     resumes,

@@ -113,9 +113,11 @@ export class ScopedHotBroker implements HotBroker {
 export class ScopedBroker extends ScopedHotBroker implements Broker {
   readonly #broker: Broker;
   readonly #access: Access;
+  readonly #holder: WaitOptions['holder'];
 
   constructor(broker: Broker, access: Access, session?: ClientSession) {
     super(broker, access, session);
+    this.#holder = session?.holder;
     this.#broker = broker;
     this.#access = access;
   }
@@ -131,7 +133,8 @@ export class ScopedBroker extends ScopedHotBroker implements Broker {
   // The arguments of the remaining members come from scoped reads, never from a request.
 
   waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
-    const wait = (own: WaitOptions): Promise<boolean> => this.#broker.waitForAppends(marks, own);
+    const wait = (own: WaitOptions): Promise<boolean> =>
+      this.#broker.waitForAppends(marks, { ...own, holder: this.#holder });
     return marks.some((mark) => 'jobs' in mark)
       ? this.whileValid(options, wait, () => false)
       : wait(options);

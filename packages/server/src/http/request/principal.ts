@@ -1,6 +1,6 @@
 // Who sends a request, and which queues it may see. Authentication sets it; handlers only read it.
 
-import type { Caller } from '@queen-ts/base';
+import type { Caller, TokenHolder } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { BrokerError, Narrowing } from '@queen-ts/protocol';
 import type { Exchange } from '../exchange.ts';
@@ -8,6 +8,8 @@ import type { Exchange } from '../exchange.ts';
 /** The use of a key or a client token. */
 export interface ClientSession {
   readonly keyId: string;
+  /** Undefined for a key. */
+  readonly holder: TokenHolder | undefined;
   /** Counts a request against the rate limits. Returns the refusal if it exceeds one. */
   charge(): BrokerError | undefined;
   /** Calls `end` when the credential expires, is revoked or blocked, or gets another policy. Returns a function that cancels this. */

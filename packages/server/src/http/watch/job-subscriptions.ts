@@ -1,8 +1,8 @@
 // The jobs that clients wait for on this node, by subscription (ADR 0099). None of it is replicated: a client whose
 // subscription is gone is told so, and starts another with its open jobs.
 
-import { Shares } from '@queen-ts/base';
-import type { Caller, Clock } from '@queen-ts/base';
+import { WaitShares } from '@queen-ts/base';
+import type { Caller, Clock, TokenHolder } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
 import { BrokerError } from '@queen-ts/protocol';
 import { ClientPresence } from '../sockets/delivery.ts';
@@ -26,6 +26,7 @@ type Watchers = Map<number, JobSubscription | Set<JobSubscription>>;
 export class JobSubscription {
   readonly key: string;
   readonly caller: Caller;
+  readonly holder: TokenHolder | undefined;
   /** Ids to read, because their jobs may have ended. */
   due: string[] = [];
   /** Ids of records that have no serial until the leader has adopted them. */
@@ -41,9 +42,10 @@ export class JobSubscription {
   readonly #watchers: Watchers;
   #parked: ClientPresence | undefined;
 
-  constructor(key: string, caller: Caller, watchers: Watchers) {
+  constructor(key: string, { caller, holder }: Entering, watchers: Watchers) {
     this.key = key;
     this.caller = caller;
+    this.holder = holder;
     this.#watchers = watchers;
   }
 
@@ -114,6 +116,7 @@ export class JobSubscription {
 /** A request that names a subscription, and adds `addedCount` jobs. */
 interface Entering {
   readonly caller: Caller;
+  readonly holder?: TokenHolder | undefined;
   /** The subject of its token. */
   readonly subject: string | null | undefined;
   readonly name: string;
@@ -126,7 +129,7 @@ interface Entering {
 export class JobSubscriptions {
   readonly #broker: Pick<Broker, 'waitForAppends'>;
   readonly #clock: Clock;
-  readonly #shares: Shares;
+  readonly #shares: WaitShares;
   readonly #byKey = new Map<string, JobSubscription>();
   readonly #watchers: Watchers = new Map();
   #listening: ClientPresence | undefined;
@@ -135,24 +138,25 @@ export class JobSubscriptions {
   constructor(broker: Pick<Broker, 'waitForAppends'>, clock: Clock, jobsMax: number) {
     this.#broker = broker;
     this.#clock = clock;
-    this.#shares = new Shares(jobsMax);
+    this.#shares = new WaitShares(jobsMax);
   }
 
   /** Undefined if the subscription to resume is gone. Otherwise {@link leave} must follow. Throws `overloaded`. */
-  enter({ caller, subject, name, resumes, addedCount }: Entering): JobSubscription | undefined {
+  enter(entering: Entering): JobSubscription | undefined {
+    const { caller, holder, subject, name, resumes, addedCount } = entering;
     this.#dropIdle();
-    const key = JSON.stringify([caller, subject, name]);
+    const key = JSON.stringify([caller, holder?.name, subject, name]);
     const found = this.#byKey.get(key);
     const known = found?.isClosed === false ? found : undefined;
     if (known === undefined && resumes) return undefined;
-    if ((addedCount > 0 || !known) && !this.#shares.fits(caller, OWN_WEIGHT + addedCount))
+    if ((addedCount > 0 || !known) && !this.#shares.fits(caller, holder, OWN_WEIGHT + addedCount))
       throw new BrokerError(
         'overloaded',
         'too many jobs are awaited on this node; try again later',
       );
-    const subscription = known ?? new JobSubscription(key, caller, this.#watchers);
+    const subscription = known ?? new JobSubscription(key, entering, this.#watchers);
     this.#byKey.set(key, subscription);
-    this.#shares.take(caller, OWN_WEIGHT + addedCount);
+    this.#shares.take(caller, holder, OWN_WEIGHT + addedCount);
     subscription.requestCount += 1;
     if (this.#listening === undefined) this.#listen();
     return subscription;
@@ -160,7 +164,7 @@ export class JobSubscriptions {
 
   /** Ends a request. */
   leave(subscription: JobSubscription, addedCount: number): void {
-    this.#shares.giveBack(subscription.caller, OWN_WEIGHT + addedCount);
+    this.#shares.giveBack(subscription.caller, subscription.holder, OWN_WEIGHT + addedCount);
     subscription.requestCount -= 1;
     subscription.leftUs = this.#clock.monotonicUs();
     if (subscription.isEmpty) subscription.wake();
@@ -169,8 +173,9 @@ export class JobSubscriptions {
   }
 
   #charge(subscription: JobSubscription, weight: number): void {
-    this.#shares.giveBack(subscription.caller, subscription.charged);
-    this.#shares.take(subscription.caller, (subscription.charged = weight));
+    const { caller, holder } = subscription;
+    this.#shares.giveBack(caller, holder, subscription.charged);
+    this.#shares.take(caller, holder, (subscription.charged = weight));
   }
 
   #drop(subscription: JobSubscription): void {

@@ -159,6 +159,7 @@ export class Clients {
     ].filter((rate) => rate !== undefined);
     const session: ClientSession = {
       keyId: key.id,
+      holder: sub === null ? undefined : { tenant: key.tenant, name: `${key.id} ${sub}` },
       charge: () => {
         for (const rate of rates) {
           const waitUs = this.rates.take(rate, this.#clock.wallUs());
