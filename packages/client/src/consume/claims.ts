@@ -83,6 +83,8 @@ export class Claim {
   confirm: (() => Promise<void> | undefined) | undefined;
   /** Waits for a renewal that is due. Never rejects. */
   awaitRenewal: (() => Promise<void>) | undefined;
+  /** Whoever renews it. */
+  renewer: { extendAside(): void } | undefined;
   /** The length of its lease, or Infinity until the broker has told it. */
   leaseMs: (() => number) | undefined;
   /** Set when a blocked event loop kept the lease from being renewed: a length that would have lasted. */

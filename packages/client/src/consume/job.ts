@@ -81,6 +81,8 @@ export class Job implements ClaimHolder, ContextOwner {
   #openCount = 1;
   #onAcked: (() => void) | undefined;
   #sharedAtMs = 0;
+  /** Set until the event loop has turned for a call of {@link shareThread}. */
+  #sharing: Promise<void> | undefined;
   #isInHandler = false;
 
   constructor(host: JobHost, claims: readonly Claim[], times: Times) {
@@ -144,12 +146,21 @@ export class Job implements ClaimHolder, ContextOwner {
     if (this.isRecalled) this.#context.abort(reason);
   }
 
-  /** One turn of the event loop is not enough for a request. In an outage, the wait at most doubles the handler's time. */
-  async shareThread(): Promise<void> {
+  shareThread(): Promise<void> {
     const nowMs = Date.now();
     const heldMs = nowMs - (this.#sharedAtMs ||= nowMs - TIME_SLICE_MS);
-    if (Math.abs(heldMs) < TIME_SLICE_MS) return;
+    if (Math.abs(heldMs) < TIME_SLICE_MS) return Promise.resolve();
+    this.#sharedAtMs = nowMs;
+    if (this.#sharing === undefined) return (this.#sharing = this.#letRenew(heldMs));
+    // The handler has not awaited the last call, so no lease of this client can be renewed as usual.
+    for (const { renewer } of this.#host.claims.held()) renewer?.extendAside();
+    return this.#sharing;
+  }
+
+  /** One turn of the event loop is not enough for a request. In an outage, the wait at most doubles the handler's time. */
+  async #letRenew(heldMs: number): Promise<void> {
     await new Promise<void>((resolve) => this.#host.connection.platform.defer(resolve));
+    this.#sharing = undefined;
     const renewals = Promise.all(this.claims.map(async (claim) => claim.awaitRenewal?.()));
     await endsWithin(renewals, Math.min(heldMs, RENEWAL_WAIT_MS_MAX));
     this.#sharedAtMs = Date.now();

@@ -3,6 +3,7 @@
 
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
+import { api } from '../http/paths.ts';
 import { inMicrotask } from '../platform/time.ts';
 import type { Claim } from './claims.ts';
 
@@ -23,6 +24,9 @@ const LATE_TIMER_MS = 100;
 
 /** How long a renewal after the end of its lease may take before the claims count as lost. */
 const LATE_RENEWAL_MS = 2000;
+
+/** What a blocked worker asks for while it does not know the length of its lease. An extension never shortens one. */
+const BLIND_LEASE_MS = 5000;
 
 /** Bounds one increase of the lease length, so that a machine that slept does not ask for hours. */
 const LEASE_GROWTH_MAX = 4;
@@ -55,6 +59,7 @@ export class Watch {
   #openCount: number;
   #leaseMs = FALLBACK_LEASE_MS;
   #renewedAtMs: number;
+  #extendedAtMs = -Infinity;
   /** The earliest end of a claim that is held; while the lease length is unknown, the earliest possible one. */
   #nextEndMs: number;
   #readLeaseMs: (() => Promise<number | undefined>) | undefined;
@@ -99,6 +104,7 @@ export class Watch {
     for (const claim of claims) {
       claim.awaitRenewal = awaitRenewal;
       claim.leaseMs = leaseMs;
+      claim.renewer = this;
       claim.onEnd = onEnd;
       claim.confirm = confirm;
     }
@@ -120,6 +126,21 @@ export class Watch {
       if (this.#now() >= this.#nextEndMs) void this.#renewLate();
       else void this.#findLeaseMs();
     });
+  }
+
+  /** Extends the leases if that is due, without the event loop. The timers renew them as usual once they run again. */
+  extendAside(): void {
+    const nowMs = this.#now();
+    const sinceMs = nowMs - Math.max(this.#renewedAtMs, this.#extendedAtMs);
+    const blindMs = this.#extendedAtMs === -Infinity ? FIRST_CHECK_MS : BLIND_LEASE_MS / 3;
+    if (!this.#settings.isEnabled || sinceMs < (this.#areEndsKnown ? this.#intervalMs : blindMs))
+      return;
+    this.#extendedAtMs = nowMs;
+    const leaseMs = this.#areEndsKnown ? this.#leaseMs : BLIND_LEASE_MS;
+    const body = JSON.stringify({ seconds: Math.ceil(leaseMs / 1000) });
+    const held = this.#claims.filter((claim) => claim.isHeld);
+    for (const token of new Set(held.map((claim) => claim.token)))
+      this.#connection.http.postAside(api`/lease/${token}/extend`, body);
   }
 
   /**
@@ -156,7 +177,9 @@ export class Watch {
     if (nextMs === Infinity || this.#lateRenewal !== undefined) return;
     this.#cancelExpiry = this.#at(nextMs, () => {
       if (this.#lateRenewal !== undefined) return;
-      if (this.#now() >= nextMs + LATE_TIMER_MS) void this.#renewLate();
+      const wasBlocked =
+        this.#now() >= nextMs + LATE_TIMER_MS || this.#extendedAtMs > this.#renewedAtMs;
+      if (wasBlocked) void this.#renewLate();
       else this.#loseEnded(nextMs);
     });
   }

@@ -114,7 +114,9 @@ export class HttpClient {
   readonly #interrupts = new BusySet<(error: QueenError) => void>();
   readonly #writes = new BusySet<Promise<void>>();
   #isClosed = false;
-  #hasSucceeded = false;
+  /** The node and the token of the last attempt that succeeded. */
+  #lastUrl: string | undefined;
+  #lastToken: string | null = null;
 
   constructor(settings: Settings, transport: Transport, log: Log) {
     this.#settings = settings;
@@ -213,6 +215,18 @@ export class HttpClient {
     }
   }
 
+  /** Posts once, even while the event loop is blocked, if the transport can. Nobody learns the outcome. */
+  postAside(path: string, body: string): void {
+    const baseUrl = this.#lastUrl;
+    if (baseUrl === undefined) return;
+    const headers: Record<string, string> = {
+      ...this.#headers,
+      'content-type': 'application/json',
+    };
+    if (this.#lastToken) headers['authorization'] = `Bearer ${this.#lastToken}`;
+    this.#transport.sendAside?.({ baseUrl, path, method: 'POST', headers, body });
+  }
+
   /** Resolves when the writes that are in progress now have ended. */
   async drainWrites(): Promise<void> {
     await Promise.all(this.#writes);
@@ -289,7 +303,7 @@ export class HttpClient {
   /** Whether `error` is a 401 that a new token, or a new key at the broker, may cure. */
   mayAcceptTokenLater({ status }: QueenError): boolean {
     const isRenewed = typeof this.#settings.bearerToken === 'function';
-    return status === 401 && (isRenewed || this.#hasSucceeded);
+    return status === 401 && (isRenewed || this.#lastUrl !== undefined);
   }
 
   /** The time on the client's clock. */
@@ -345,7 +359,8 @@ export class HttpClient {
     if (response.status < 200 || response.status > 299) throw responseError(response);
     const result = response.stream ?? this.#parse(request, response);
     if (response.warning !== undefined) this.#report(response.warning, result);
-    this.#hasSucceeded = true;
+    this.#lastUrl = baseUrl;
+    this.#lastToken = token;
     this.#nodes.markHealthy(baseUrl);
     return result;
   }

@@ -98,6 +98,10 @@ export class JoiningTransport implements Transport {
     return { response: exchange.response, cancel };
   }
 
+  sendAside(request: TransportRequest): void {
+    this.#inner.sendAside?.(request);
+  }
+
   reconnect(baseUrl: string): void {
     this.#inner.reconnect?.(baseUrl);
   }

@@ -4,6 +4,7 @@ import type http from 'node:http';
 import type { Settings } from '../core/options.ts';
 import { invalidArgument } from '../errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
+import { SideThread } from './side-thread.ts';
 import type { Transport, TransportResponse } from './transport.ts';
 
 /** Creates the transport, with two connection pools per node: the second is for sticky requests. */
@@ -15,6 +16,7 @@ export function nodeTransport(settings: Settings): Transport {
   const poolOf = (url: string): ConnectionPool =>
     new ConnectionPool(new URL(url), trust, connectTimeoutMillis);
   const pools = new Map(urls.map((url) => [url, [poolOf(url), poolOf(url)]]));
+  const side = new SideThread(trust);
   return {
     send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes, isSticky }) {
       if (hostHeader !== null) headers['host'] = hostHeader;
@@ -30,8 +32,13 @@ export function nodeTransport(settings: Settings): Transport {
       request.end(body);
       return { response, cancel: () => void request.destroy() };
     },
+    sendAside(request) {
+      if (hostHeader !== null) request.headers['host'] = hostHeader;
+      side.send(request);
+    },
     reconnect: (baseUrl) => pools.get(baseUrl)!.forEach((pool) => pool.retire()),
     close() {
+      side.close();
       for (const pool of [...pools.values()].flat()) pool.close();
     },
   };

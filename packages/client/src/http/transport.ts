@@ -48,6 +48,8 @@ export interface Exchange {
 export interface Transport {
   /** Throws if the request cannot be formed, for example because of a bad header value. */
   send(request: TransportRequest): Exchange;
+  /** Sends a request even while the event loop is blocked, and ignores its response. */
+  sendAside?(request: TransportRequest): void;
   /** Makes later requests to a node use new connections, which a load balancer may send elsewhere. */
   reconnect?(baseUrl: string): void;
   /** Closes idle connections. */
