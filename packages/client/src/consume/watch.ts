@@ -3,8 +3,9 @@
 
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
+import { LEADER_PROBE_MS } from '../http/leader-probe.ts';
 import { api } from '../http/paths.ts';
-import { inMicrotask } from '../platform/time.ts';
+import { inMicrotask, SYSTEM_TIMERS } from '../platform/time.ts';
 import type { Claim } from './claims.ts';
 
 /** The shortest lease of an ordered group. */
@@ -68,6 +69,7 @@ export class Watch {
   #lateRenewal: Promise<void> | undefined;
   #cancelRenewal: (() => void) | undefined;
   #cancelExpiry: (() => void) | undefined;
+  #cancelProbe: (() => void) | undefined;
 
   constructor(
     connection: Connection,
@@ -89,6 +91,7 @@ export class Watch {
       if (this.#openCount > 0) return;
       this.#cancelRenewal?.();
       this.#cancelExpiry?.();
+      this.#cancelProbe?.();
     };
     // No timer has run if the last handler blocked the event loop, so this looks at the clock.
     const confirm = (): Promise<void> | undefined =>
@@ -186,9 +189,23 @@ export class Watch {
 
   #loseEnded(nowMs: number): void {
     const error = leaseLost('the lease expired before it could be renewed');
-    for (const claim of this.#claims)
-      if (claim.isHeld && claim.endsAtMs <= nowMs) claim.lose(error);
+    // The next leader extends the lease, and then a renewal decides.
+    const mayGoOn = this.#settings.isEnabled && this.#connection.http.leader.isLeaderless;
+    for (const claim of this.#claims) {
+      if (!claim.isHeld || !(claim.endsAtMs <= nowMs)) continue;
+      if (mayGoOn && !this.#capped.has(claim)) claim.endsAtMs = this.#now() + RETRY_MS;
+      else claim.lose(error);
+    }
     this.#armExpiry();
+  }
+
+  /** Asks whether there is a leader, for as long as no renewal succeeds. */
+  #probeLater(): void {
+    this.#cancelProbe = SYSTEM_TIMERS.schedule(LEADER_PROBE_MS, () => {
+      if (!this.#claims.some((claim) => claim.isHeld)) return;
+      this.#connection.http.leader.look();
+      this.#probeLater();
+    });
   }
 
   /**
@@ -239,9 +256,12 @@ export class Watch {
     const held = this.#claims.filter((claim) => claim.isHeld && !this.#capped.has(claim));
     if (held.length === 0) return undefined;
     const sentAtMs = this.#now();
+    if (this.#cancelProbe === undefined) this.#probeLater();
     try {
       const timeoutMs = Math.max(RETRY_MS, this.#intervalMs);
       const remainingMs = await this.#renew(held, this.#leaseMs, timeoutMs);
+      this.#cancelProbe?.();
+      this.#cancelProbe = undefined;
       for (const [i, claim] of held.entries()) {
         if (remainingMs[i] === 0) this.#capped.add(claim);
         else claim.endsAtMs = sentAtMs + remainingMs[i]!;

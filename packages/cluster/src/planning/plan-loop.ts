@@ -351,6 +351,7 @@ export class PlanLoop {
       index,
       stampUs: clock.stampUs(),
       monotonicUs,
+      vacancy: clock.vacancy,
       payloadBuffer,
       genesis: engine.identity === undefined ? genesis : undefined,
       promotion: this.#parts.mirror?.promotion(),

@@ -5,6 +5,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
+import type { Vacancy } from '@queen-ts/engine';
 import { EntryHeadReader } from '@queen-ts/protocol';
 import type { Entry, Message } from '@queen-ts/raft';
 
@@ -127,6 +128,8 @@ export interface LeaderClockStart {
 
 /** The source of log time during one leadership. */
 export class LeaderClock {
+  /** The time before this leadership in which no entry was written. */
+  readonly vacancy: Vacancy;
   readonly #clock: Clock;
   /** Log time minus monotonic time. */
   #offsetUs: number;
@@ -153,7 +156,9 @@ export class LeaderClock {
     this.#lastUs = floorUs;
     const monotonicUs = clock.monotonicUs();
     this.#slewedToUs = monotonicUs;
-    this.#offsetUs = LeaderClock.startUs(clock.wallUs(), { floorUs, logUs }) - monotonicUs;
+    const startUs = LeaderClock.startUs(clock.wallUs(), { floorUs, logUs });
+    this.#offsetUs = startUs - monotonicUs;
+    this.vacancy = { fromUs: floorUs, toUs: Math.floor(startUs) };
   }
 
   /** The current log time, in microseconds since the epoch. Use {@link stampUs} for an entry. */
