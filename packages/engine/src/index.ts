@@ -12,6 +12,7 @@ export type { HistoryPage } from './features/jobs/queries/history.ts';
 export { countJobsIn, readJobPage } from './features/jobs/queries/list.ts';
 export {
   readJob,
+  readRetryFacts,
   readJobCounts,
   readJobsById,
   readJobTotals,
@@ -228,3 +229,5 @@ export type { DistributionView } from './tables/distribution.ts';
 export { RecentRequests } from './tables/recent-requests.ts';
 export { writeRowBatch } from './tables/row-batch.ts';
 export type { RowBatch } from './tables/row-batch.ts';
+export { Reprieve } from './messaging/pop/reprieve.ts';
+export type { Vacancy } from './messaging/pop/reprieve.ts';

@@ -3,7 +3,9 @@
 
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
-import { inMicrotask } from '../platform/time.ts';
+import { LEADER_PROBE_MS } from '../http/leader-probe.ts';
+import { api } from '../http/paths.ts';
+import { inMicrotask, SYSTEM_TIMERS } from '../platform/time.ts';
 import type { Claim } from './claims.ts';
 
 /** The shortest lease of an ordered group. */
@@ -23,6 +25,9 @@ const LATE_TIMER_MS = 100;
 
 /** How long a renewal after the end of its lease may take before the claims count as lost. */
 const LATE_RENEWAL_MS = 2000;
+
+/** What a blocked worker asks for while it does not know the length of its lease. An extension never shortens one. */
+const BLIND_LEASE_MS = 5000;
 
 /** Bounds one increase of the lease length, so that a machine that slept does not ask for hours. */
 const LEASE_GROWTH_MAX = 4;
@@ -55,6 +60,7 @@ export class Watch {
   #openCount: number;
   #leaseMs = FALLBACK_LEASE_MS;
   #renewedAtMs: number;
+  #extendedAtMs = -Infinity;
   /** The earliest end of a claim that is held; while the lease length is unknown, the earliest possible one. */
   #nextEndMs: number;
   #readLeaseMs: (() => Promise<number | undefined>) | undefined;
@@ -63,6 +69,7 @@ export class Watch {
   #lateRenewal: Promise<void> | undefined;
   #cancelRenewal: (() => void) | undefined;
   #cancelExpiry: (() => void) | undefined;
+  #cancelProbe: (() => void) | undefined;
 
   constructor(
     connection: Connection,
@@ -84,6 +91,7 @@ export class Watch {
       if (this.#openCount > 0) return;
       this.#cancelRenewal?.();
       this.#cancelExpiry?.();
+      this.#cancelProbe?.();
     };
     // No timer has run if the last handler blocked the event loop, so this looks at the clock.
     const confirm = (): Promise<void> | undefined =>
@@ -99,6 +107,7 @@ export class Watch {
     for (const claim of claims) {
       claim.awaitRenewal = awaitRenewal;
       claim.leaseMs = leaseMs;
+      claim.renewer = this;
       claim.onEnd = onEnd;
       claim.confirm = confirm;
     }
@@ -120,6 +129,21 @@ export class Watch {
       if (this.#now() >= this.#nextEndMs) void this.#renewLate();
       else void this.#findLeaseMs();
     });
+  }
+
+  /** Extends the leases if that is due, without the event loop. The timers renew them as usual once they run again. */
+  extendAside(): void {
+    const nowMs = this.#now();
+    const sinceMs = nowMs - Math.max(this.#renewedAtMs, this.#extendedAtMs);
+    const blindMs = this.#extendedAtMs === -Infinity ? FIRST_CHECK_MS : BLIND_LEASE_MS / 3;
+    if (!this.#settings.isEnabled || sinceMs < (this.#areEndsKnown ? this.#intervalMs : blindMs))
+      return;
+    this.#extendedAtMs = nowMs;
+    const leaseMs = this.#areEndsKnown ? this.#leaseMs : BLIND_LEASE_MS;
+    const body = JSON.stringify({ seconds: Math.ceil(leaseMs / 1000) });
+    const held = this.#claims.filter((claim) => claim.isHeld);
+    for (const token of new Set(held.map((claim) => claim.token)))
+      this.#connection.http.postAside(api`/lease/${token}/extend`, body);
   }
 
   /**
@@ -156,16 +180,32 @@ export class Watch {
     if (nextMs === Infinity || this.#lateRenewal !== undefined) return;
     this.#cancelExpiry = this.#at(nextMs, () => {
       if (this.#lateRenewal !== undefined) return;
-      if (this.#now() >= nextMs + LATE_TIMER_MS) void this.#renewLate();
+      const wasBlocked =
+        this.#now() >= nextMs + LATE_TIMER_MS || this.#extendedAtMs > this.#renewedAtMs;
+      if (wasBlocked) void this.#renewLate();
       else this.#loseEnded(nextMs);
     });
   }
 
   #loseEnded(nowMs: number): void {
     const error = leaseLost('the lease expired before it could be renewed');
-    for (const claim of this.#claims)
-      if (claim.isHeld && claim.endsAtMs <= nowMs) claim.lose(error);
+    // The next leader extends the lease, and then a renewal decides.
+    const mayGoOn = this.#settings.isEnabled && this.#connection.http.leader.isLeaderless;
+    for (const claim of this.#claims) {
+      if (!claim.isHeld || !(claim.endsAtMs <= nowMs)) continue;
+      if (mayGoOn && !this.#capped.has(claim)) claim.endsAtMs = this.#now() + RETRY_MS;
+      else claim.lose(error);
+    }
     this.#armExpiry();
+  }
+
+  /** Asks whether there is a leader, for as long as no renewal succeeds. */
+  #probeLater(): void {
+    this.#cancelProbe = SYSTEM_TIMERS.schedule(LEADER_PROBE_MS, () => {
+      if (!this.#claims.some((claim) => claim.isHeld)) return;
+      this.#connection.http.leader.look();
+      this.#probeLater();
+    });
   }
 
   /**
@@ -216,9 +256,12 @@ export class Watch {
     const held = this.#claims.filter((claim) => claim.isHeld && !this.#capped.has(claim));
     if (held.length === 0) return undefined;
     const sentAtMs = this.#now();
+    if (this.#cancelProbe === undefined) this.#probeLater();
     try {
       const timeoutMs = Math.max(RETRY_MS, this.#intervalMs);
       const remainingMs = await this.#renew(held, this.#leaseMs, timeoutMs);
+      this.#cancelProbe?.();
+      this.#cancelProbe = undefined;
       for (const [i, claim] of held.entries()) {
         if (remainingMs[i] === 0) this.#capped.add(claim);
         else claim.endsAtMs = sentAtMs + remainingMs[i]!;

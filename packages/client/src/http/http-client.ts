@@ -18,6 +18,7 @@ import {
   unexpectedResponse,
 } from './failures.ts';
 import { KeptToken } from './kept-token.ts';
+import { LeaderProbe } from './leader-probe.ts';
 import { LongPolls } from './long-polls.ts';
 import { Nodes } from './nodes.ts';
 import { isRefusalOfForm, mayBeCausedByForm } from './optional-form.ts';
@@ -96,6 +97,7 @@ type Download = Pick<Request, 'path' | 'waitMs' | 'signal' | 'hold' | 'lastEvent
 /** The HTTP side of one client. */
 export class HttpClient {
   readonly longPolls = new LongPolls();
+  readonly leader: LeaderProbe;
   readonly #settings: Settings;
   readonly #transport: Transport;
   readonly #log: Log;
@@ -114,7 +116,9 @@ export class HttpClient {
   readonly #interrupts = new BusySet<(error: QueenError) => void>();
   readonly #writes = new BusySet<Promise<void>>();
   #isClosed = false;
-  #hasSucceeded = false;
+  /** The node and the token of the last attempt that succeeded. */
+  #lastUrl: string | undefined;
+  #lastToken: string | null = null;
 
   constructor(settings: Settings, transport: Transport, log: Log) {
     this.#settings = settings;
@@ -123,6 +127,7 @@ export class HttpClient {
     this.#keptToken = new KeptToken(settings.timers);
     this.#limit = ConnectionLimit.of(settings);
     this.#probes = new Probes(settings, transport);
+    this.leader = new LeaderProbe(settings, this.#probes);
     const { standbyUrls, enableFailover, connectTimeoutMillis } = settings;
     const onMove = (nodes: Nodes, urls: readonly string[]): void => {
       this.#nodes = nodes;
@@ -213,6 +218,18 @@ export class HttpClient {
     }
   }
 
+  /** Posts once, even while the event loop is blocked, if the transport can. Nobody learns the outcome. */
+  postAside(path: string, body: string): void {
+    const baseUrl = this.#lastUrl;
+    if (baseUrl === undefined) return;
+    const headers: Record<string, string> = {
+      ...this.#headers,
+      'content-type': 'application/json',
+    };
+    if (this.#lastToken) headers['authorization'] = `Bearer ${this.#lastToken}`;
+    this.#transport.sendAside?.({ baseUrl, path, method: 'POST', headers, body });
+  }
+
   /** Resolves when the writes that are in progress now have ended. */
   async drainWrites(): Promise<void> {
     await Promise.all(this.#writes);
@@ -289,7 +306,7 @@ export class HttpClient {
   /** Whether `error` is a 401 that a new token, or a new key at the broker, may cure. */
   mayAcceptTokenLater({ status }: QueenError): boolean {
     const isRenewed = typeof this.#settings.bearerToken === 'function';
-    return status === 401 && (isRenewed || this.#hasSucceeded);
+    return status === 401 && (isRenewed || this.#lastUrl !== undefined);
   }
 
   /** The time on the client's clock. */
@@ -345,7 +362,8 @@ export class HttpClient {
     if (response.status < 200 || response.status > 299) throw responseError(response);
     const result = response.stream ?? this.#parse(request, response);
     if (response.warning !== undefined) this.#report(response.warning, result);
-    this.#hasSucceeded = true;
+    this.#lastUrl = baseUrl;
+    this.#lastToken = token;
     this.#nodes.markHealthy(baseUrl);
     return result;
   }

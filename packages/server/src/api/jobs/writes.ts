@@ -1,6 +1,6 @@
 // Retries and completes jobs, and takes their progress.
 
-import { readJob } from '@queen-ts/engine';
+import { readJob, readRetryFacts } from '@queen-ts/engine';
 import { BrokerError, parseReport, ZERO_ID } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -23,7 +23,7 @@ export async function retryJob({
 }: Call<{ jobId: string }, { dependents: boolean; force: boolean }>): Promise<
   Shown<typeof RetriedJob>
 > {
-  const found = await readState(edge, (view) => readJob(view, id), 'leader');
+  const found = await readState(edge, (view) => readRetryFacts(view, id), 'leader');
   if (found.compensated)
     throw new BrokerError(
       'job_not_retryable',
@@ -32,7 +32,7 @@ export async function retryJob({
   // A repeat under an idempotency key must send the same command, so the job's state does not decide.
   const command = { kind: 'retryJob', id, dependents, force: force || undefined } as const;
   const { retried } =
-    dependents || force || found.mayKeepMessage || found.job.history?.books
+    dependents || force || found.mayKeepMessage
       ? await submitCommand(edge, { exchange }, command)
       : await replayJob(edge, exchange, id, found.deadLetter);
   return { retried, job: await currentJob(edge, id) };
