@@ -52,7 +52,7 @@ test('many short steps at once are stored on a full disk', async () => {
   const { queen } = await open();
   const flow = task('flow', {
     async run(_, { step }) {
-      const page = () => step.run('page', () => 'x'.repeat(1000));
+      const page = (_item, n) => step.run(`page ${n}`, () => 'x'.repeat(1000));
       return (await Promise.all(Array.from({ length: 100 }, page))).length;
     },
   });

@@ -82,7 +82,7 @@ test('a job with too many steps fails with the cause', async () => {
   const { queen } = await start();
   const flow = task('flow', {
     run: (_input, { step }) =>
-      Promise.all(Array.from({ length: 10_001 }, (_, n) => step.run('n', () => n))),
+      Promise.all(Array.from({ length: 10_001 }, (_, n) => step.run(`n ${n}`, () => n))),
   });
   void queen.work(flow);
   const job = await queen.submit(flow);

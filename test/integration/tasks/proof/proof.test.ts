@@ -72,7 +72,7 @@ const KNOWN: Record<string, [Node[], Partial<Scenario>, withCatch: string, withU
   ],
   'a deploy that removes a call whose child runs': [
     [{ op: 'call', id: 'pay' }, { op: 'refuse', id: '' }],
-    { disturbances: [{ request: 0, isAfter: true, what: { kind: 'remove', at: 0 } }], eventS: 1 },
+    { disturbances: [{ request: 0, isAfter: true, what: { kind: 'remove', at: 0 } }], eventS: 3 },
     'blocked',
   ],
   'calls whose list a deploy reorders': [
