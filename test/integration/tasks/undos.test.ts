@@ -45,6 +45,8 @@ test('the entries of a worker are stored as they are sent', async () => {
   expect(await s.job('a')).toMatchObject({ undosOwed: 1 });
   for (const entry of [run('ship'), call('x'), { kind: 'start', name: 'ship' }])
     expect(await s.add(s.a, [entry])).toMatchObject({ code: 'bad_request' });
+  expect(await s.add(s.a, [])).toMatchObject({ code: 'not_supported' });
+  expect(await s.add(s.a, [], { undos: true })).toMatchObject({ status: 'read' });
   await s.add(s.a, [undo('charge')]);
   expect(await s.job('a')).not.toHaveProperty('undosOwed');
   await s.ack(s.a, { status: 'dlq' });

@@ -148,7 +148,7 @@ export class Jobs {
   /** Stores or reads entries of a job's history. A repeat is safe. */
   steps(id: string, token: string, request: StepsRequest): Promise<StepsResponse> {
     const { from, epoch, entries, dueMs, suspend } = request;
-    const stored = entries.length === 0 ? '' : `,"entries":[${entries.join(',')}]`;
+    const stored = entries.length === 0 ? ',"undos":true' : `,"entries":[${entries.join(',')}]`;
     const rest =
       (epoch === undefined ? '' : `,"epoch":${epoch}`) +
       (dueMs === undefined ? '' : `,"dueMs":${dueMs}`) +

@@ -29,6 +29,7 @@ const WRITE = new FieldNames([
   'entries',
   'dueMs',
   'suspend',
+  'undos',
 ]);
 const ENTRY = new FieldNames([
   'kind',
@@ -69,6 +70,8 @@ export interface SentWrite {
   readonly write: HistoryWrite;
   readonly holder: string | undefined;
   readonly children: JobsCommand | undefined;
+  /** Whether it only reads, for a worker that would go on past an `abort`. */
+  readonly ignoresAbort: boolean;
 }
 
 /** The entries point into the body. */
@@ -120,6 +123,7 @@ function readWrite(
       suspends,
     },
     holder: isWrite ? (holder as string) : undefined,
+    ignoresAbort: !flagIn(sent, 'undos') && !isWrite,
     children: jobs.length > 0 ? readSources(jobs, context, 'children') : undefined,
   };
 }

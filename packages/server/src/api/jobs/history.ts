@@ -81,7 +81,7 @@ export async function writeHistories({
       for (const position of newer.keys()) results[position] = refusalOf(error);
     }),
   ]);
-  const unread = items.flatMap(({ write, children }, position) => {
+  const unread = items.flatMap(({ write, children, ignoresAbort }, position) => {
     const result = results[position];
     if (result !== undefined && 'code' in result) return [];
     const isKnown =
@@ -89,7 +89,7 @@ export async function writeHistories({
       result.status !== 'behind' &&
       children === undefined &&
       result.length === write.from + write.entries.length;
-    return isKnown ? [] : { ...write, position };
+    return isKnown ? [] : { ...write, ignoresAbort, position };
   });
   const pages =
     unread.length === 0 ? [] : await readState(edge, (it) => readHistories(it, unread), 'leader');

@@ -6,7 +6,7 @@ import type { EngineView, Read } from '../../../state/view.ts';
 import { cutEpochOf, requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, mayUseJob, visibleJob } from '../access.ts';
 import { clockMsOf } from '../history/append.ts';
-import { NO_HISTORY, chunksOf, entriesIn } from '../history/history.ts';
+import { MARK, NO_HISTORY, chunksOf, entriesIn, hasMark } from '../history/history.ts';
 import type { Entry } from '../history/history.ts';
 import { dataAt } from '../records/data.ts';
 import { isPipeline } from '../records/record.ts';
@@ -22,6 +22,19 @@ export interface HistoryPage {
   readonly epoch: number;
 }
 
+interface Wanted {
+  readonly id: string;
+  readonly from: number;
+  /** The reader is a worker that would run further steps after an `abort`. */
+  readonly ignoresAbort?: boolean;
+}
+
+const MUST_UNDO: Refused = {
+  kind: 'refused',
+  code: 'not_supported',
+  message: 'the job is undoing its steps, which this worker cannot do: upgrade its SDK, or send "undos": true',
+};
+
 const DENIED: Refused = {
   kind: 'refused',
   code: 'scope_denied',
@@ -31,18 +44,17 @@ const DENIED: Refused = {
 /** The earlier histories may leave no room for the entries of later ones. */
 export function* readHistories(
   view: EngineView,
-  wanted: readonly { readonly id: string; readonly from: number }[],
+  wanted: readonly Wanted[],
 ): Read<(HistoryPage | Refused)[]> {
   const room = { bytes: JOB_PAGE_BYTES };
   const pages: (HistoryPage | Refused)[] = [];
-  for (const { id, from } of wanted) pages.push(yield* readHistory(view, id, from, room));
+  for (const it of wanted) pages.push(yield* readHistory(view, it, room));
   return pages;
 }
 
 function* readHistory(
   view: EngineView,
-  id: string,
-  from: number,
+  { id, from, ignoresAbort }: Wanted,
   room: { bytes: number },
 ): Read<HistoryPage | Refused> {
   const { state, scope } = view;
@@ -56,6 +68,7 @@ function* readHistory(
       return jobNotFound(id);
     }
     if (!mayUseJob(scope, job, 'inspect')) return DENIED;
+    if (ignoresAbort && hasMark(job.history, MARK.ABORTED)) return MUST_UNDO;
     const history = (isPipeline(job) ? undefined : job.history) ?? NO_HISTORY;
     const { length } = history;
     let skipped = from + entries.length;
