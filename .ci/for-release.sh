@@ -12,6 +12,14 @@ FOR_RELEASE=(
   test/conformance/segments.long.test.ts
   test/integration/disk-space.long.test.ts
   test/integration/routing-memory.long.test.ts
+  test/integration/segments.long.test.ts
+  test/e2e/cluster/shared-memory.long.test.ts
+  # On three real nodes, what the simulator or a file with one node checks.
+  test/e2e/cluster/starting.long.test.ts
+  test/e2e/cluster/ephemeral.long.test.ts
+  test/e2e/cluster/disk-gate.long.test.ts
+  # Random faults of the network. `sdk-failover` and the SDK's short tests have fixed ones.
+  test/e2e/cluster/sdk-faults.long.test.ts
   # The outbox with large tables and with other programs.
   test/integration/outbox/operations.long.test.ts
   test/integration/outbox/orms.long.test.ts
