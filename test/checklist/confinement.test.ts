@@ -75,6 +75,7 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     consumerGroup: ['app', 'other'],
     ns: ['drafts', 'queen-locks'],
     pool: ['shared'],
+    queueId: [NO_ID],
     key: ['eve/1', 'bob/1', 'eve', 'bob'],
     keys: ['eve/1', 'bob/1'],
     timerKey: ['eve', 'bob'],

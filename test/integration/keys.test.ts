@@ -17,7 +17,7 @@ const GRANTS: Grant[] = [
 const OPEN =
   `push pushDelayed pushConditional popQueue popPartition ack ackBatch ackLeases extendLease renewReceipts
   transaction transactionConditional watch kvCall kvGet kvPut kvDelete writeTimers listTimers peekTimer cancelTimer
-  submitJobs listJobs countJobs readJobs getJob getJobResults cancelJob reportJobProgress completeJob
+  submitJobs listJobs countJobs readJobs getJob getJobResults cancelJob declareTask reportJobProgress completeJob
   watchJob writeJobSteps getJobHistory sendJobEvent pausePoolKey pauseKeyOfPartition`.split(/\s+/);
 
 async function start(policy = {}, env = {}) {

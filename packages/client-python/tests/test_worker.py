@@ -172,8 +172,8 @@ def test_a_job_that_waits_for_a_blocked_loop_does_not_time_out(queen, name):
 def test_a_queue_that_is_deleted_gets_its_options_again(queen, broker, name, monkeypatch):
     def is_adopted():
         options = broker.http.get(f"/api/v1/resources/queues/{name}").json().get("options", {})
-        mode = broker.http.get(f"/api/v1/consumer-groups/tasks/queues/{name}/mode").json().get("mode")
-        return (options.get("retryLimit"), options.get("preset"), mode) == (0, "jobs", "pop")
+        group = broker.http.get(f"/api/v1/consumer-groups/tasks/queues/{name}/mode").json()
+        return (group.get("options", {}).get("retryLimit"), options.get("preset"), group.get("mode")) == (0, "jobs", "pop")
 
     monkeypatch.setattr("queen_ts._queues._CHECK_SECONDS", 0.05)
     queen.task(name, retries=0)(lambda n: n)

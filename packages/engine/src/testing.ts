@@ -34,6 +34,7 @@ export { decodeJob, isHeldJob, isOpenState, isSuspended } from './features/jobs/
 export type { Job } from './features/jobs/records/record.ts';
 export { jobsCommand } from './testing/jobs.ts';
 export { splitTableKey } from './tables/table-keys.ts';
+export { GroupState } from './state/queue-state.ts';
 export { Skips } from './state/skips/skips.ts';
 export { Reserve } from './features/quotas/reserve.ts';
 export { FlowOrder } from './state/pools/flow-order.ts';

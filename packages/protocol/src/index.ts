@@ -237,7 +237,6 @@ export {
 } from './features/ephemeral/responses.ts';
 export type { EntityCounts } from './features/erasure/feature.ts';
 export { FEATURE_KINDS } from './features/feature-records.ts';
-export { TASK_OPTION_NAMES, taskOptionsOf, type TaskDefinition } from './features/tasks/feature.ts';
 export type { Priority } from './features/feature.ts';
 export {
   isJobId,
@@ -297,8 +296,7 @@ export type {
   KafkaTransactionOperation,
   KafkaTransactionOutcome,
 } from './features/kafka-transactions/feature.ts';
-export { KAFKA_TRANSACTION_ROWS } from './features/kafka-transactions/rows.ts';
-export type { KafkaTransactionRow } from './features/kafka-transactions/rows.ts';
+export * from './features/kafka-transactions/rows.ts';
 export { readStagedBatch, writeStagedBatch } from './features/kafka-transactions/staged-batch.ts';
 export type { KeyChange, KeyTable, StoredKey } from './features/keys/feature.ts';
 export { isKvWrite, KV_LIMITS, storesValue } from './features/kv/feature.ts';
@@ -367,6 +365,7 @@ export {
   parseStreamStateFilter,
 } from './features/streams/requests.ts';
 export type { StreamPartitionFilter, StreamStateFilter } from './features/streams/requests.ts';
+export { TASK_OPTION_NAMES, taskOptionsOf, type TaskDefinition } from './features/tasks/feature.ts';
 export { decodeBase64 } from './features/timers/base64.ts';
 export { TIMER_STATUS, timerTxn } from './features/timers/feature.ts';
 export type {
@@ -383,8 +382,7 @@ export {
   timerNameProblem,
 } from './features/timers/request.ts';
 export type { TimerLimits, TimersContext, TimerSettings } from './features/timers/request.ts';
-export { renderTimerResult, renderTimerResults } from './features/timers/response.ts';
-export type { TimerResult } from './features/timers/response.ts';
+export * from './features/timers/response.ts';
 export { TRACE_RETENTION_SECONDS_DEFAULT, type TraceEvent } from './features/traces/feature.ts';
 export { parseTrace } from './features/traces/request.ts';
 export { InputError } from './input/input-error.ts';

@@ -5,6 +5,7 @@ import { reservePort, TestAuthority } from '@queen-ts/base/testing';
 import { JsonText, task } from '@queen-ts/client';
 import { Outbox } from '@queen-ts/client/outbox';
 import { expect, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
 import { eventually } from '../../support/eventually.ts';
 import { usePostgres } from '../../support/postgres.ts';
 import { outbox, range, startOutbox, test } from './fixture.ts';
@@ -279,4 +280,23 @@ test('a row with a priority and no partition passes Default, unless it names tha
     ['named', 'Default'],
     ['named job', 'Default'],
   ]);
+});
+
+test('a job has what an asynchronous schema generates, its deadline, and needs no debounce key', async () => {
+  const { relay, connect, queen } = await startOutbox(postgres);
+  const input = z
+    .object({ id: z.string().default(() => crypto.randomUUID()) })
+    .refine(async () => true);
+  const contract = task('index', { input, partition: (it) => it.id, deadline: '1h' });
+  const debounced = task('index', { debounce: { key: () => 'k', wait: 1 }, run: (it) => it.id });
+  void queen.work(debounced);
+  await vi.waitFor(async () =>
+    expect((await queen.queue('index').group('tasks').getMode()).task).toBeDefined(),
+  );
+  const client = await connect();
+  const { id } = await outbox.submit(client, contract, {});
+  await relay();
+  await outbox.sent(client, id);
+  const partition = await queen.job(id).result();
+  expect(await queen.job(id).status()).toMatchObject({ partition, deadlineAt: expect.anything() });
 });

@@ -539,3 +539,11 @@ test.each([false, true])(
     expect(await queen.countJobs({ queue: 't' })).toMatchObject({ completed: 3 });
   },
 );
+
+test('at cluster version 8 the definition is in the options of the queue', async () => {
+  const { queen } = await start({ env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: 8 } });
+  const flow = task('t', { retries: 1, run: echo });
+  void queen.work(flow);
+  expect(await queen.run(flow, 1)).toBe(1);
+  expect((await queen.admin.getQueue('t')).options).toMatchObject({ retryLimit: 1 });
+});

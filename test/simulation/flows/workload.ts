@@ -169,7 +169,9 @@ export class FlowWorkload implements Workload {
         definition: { key: '{key}', groups, perKey, total },
       });
     for (const command of commands) while ((yield* submit(command)) === undefined);
-    if (dice.chance(0.4)) yield* this.#define(deadlines[0]!);
+    // A draw of its own would change the runs of all chosen seeds.
+    if (this.#childrenHaveDeadline || (this.#hasPool && this.#keepsRecords))
+      yield* this.#define(deadlines[0]!);
     this.#phase = 'begun';
   }
 

@@ -4,6 +4,7 @@ import { Engine, Jobs } from '@queen-ts/engine';
 import {
   Skips,
   Copies,
+  GroupState,
   History,
   JobArchive,
   JobTracker,
@@ -12,7 +13,7 @@ import {
 } from '@queen-ts/engine/testing';
 import type { Command, HistoryWrite } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
-import { replaceMethod } from './mutant.ts';
+import { replaceGetter, replaceMethod } from './mutant.ts';
 
 /** A bug that loses a part of some commands on their way to the planner. */
 function changing(change: (command: Command, engine: Engine) => Command): () => () => void {
@@ -144,6 +145,17 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     what: "a job with the id of another task's job counts as a repeat",
     profile: 'flows',
     install: () => replaceMethod(Submitter.prototype, 'repeats', () => () => true),
+  },
+  {
+    name: 'task-order-ignored',
+    what: 'the jobs of an ordered task run side by side while its group is in pop mode',
+    profile: 'flows',
+    install: () =>
+      replaceGetter(GroupState.prototype, 'keepsOrder', () => {
+        return function () {
+          return !this.isPopMode;
+        };
+      }),
   },
   {
     name: 'child-key-shared',

@@ -47,7 +47,11 @@ class Keeper:
 
     async def _declare(self, until: float) -> None:
         task, known = self._task, self._found
-        body = {"ordered": task.is_ordered, "debounce": task.debounce, "options": {**task.options, "durableSteps": False}}
+        body = {
+            "ordered": task.is_ordered,
+            "debounce": task.debounce,
+            "options": {**task.options, "durableSteps": False},
+        }
         body |= {"queueId": known["queueId"], "retryMode": not known["isSettled"]} if known else {}
         self._found = await declare(self._http, task.name, until, **body) or known
         if self._found.get("problem", known.get("problem")) != known.get("problem"):

@@ -20,7 +20,7 @@ const DRAIN_MS = 30_000;
 
 /** A command that changes nothing has no effect. */
 export function planSetTask(context: PlanContext, command: Command): Outcome | Refused {
-  const { state, scope } = context;
+  const { state, scope, quotas } = context;
   const { queue: name, by } = command;
   const known = scope.queueNamed(name);
   const old = taskNamed(context, name, known);
@@ -30,14 +30,19 @@ export function planSetTask(context: PlanContext, command: Command): Outcome | R
   const task = nextTask(context, command, old);
   const effect = taskSet({ tenant: scope.tenant, name }, task);
   const bytes = state.feature(Tasks).table.growthOf(effect.key, effect.value.length);
-  // A backlog needs its worker most while the budget is full, so this may use the reserve.
   const noRoom = old
     ? undefined
-    : context.quotas.refuseOverShare(context, { bytes, isFinishing: true });
-  const configured = noRoom ?? configure(context, command, known, task);
+    : (quotas.refuseGrowth(context, bytes) ??
+      quotas.refuseOverShare(context, { bytes, isFinishing: true }));
+  if (noRoom !== undefined && known === undefined) return noRoom;
+  const configured = configure(context, command, known, task);
   if (configured.kind === 'refused') return configured;
-  if (task !== old || old.isExpiring) context.emit(effect);
-  return setMode(context, command, task);
+  if (noRoom === undefined && (task !== old || old.isExpiring)) context.emit(effect);
+  const outcome = setMode(context, command, task);
+  if (noRoom === undefined) return outcome;
+  // Only a worker can work off the backlog that takes the room, so it starts, and asks again.
+  const problem = `the definition of ${quoted(name)} is not stored yet, so the options of its queue apply: ${noRoom.message}`;
+  return { ...outcome, isSettled: false, problem };
 }
 
 /** A key may store the first definition, as its first pop may create the queue and the group. It may replace none. */

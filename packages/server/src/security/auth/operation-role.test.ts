@@ -45,6 +45,7 @@ const CONSUMING = [
   'changeJob',
   'retryJob',
   'setMode.tasks',
+  'setTask',
   'jobHistories',
   'jobEvent',
   'kv',
