@@ -93,6 +93,8 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     offset: ['0', 'end'],
     status: ['completed', 'failed', 'retry', 'dlq'],
     answer: ['counts'],
+    events: ['approval'],
+    input: ['hash'],
     subscriptionMode: ['all', 'new'],
     subscriptionFrom: ['2099-01-01T00:00:00Z', 'now'],
     deliverAt: [new Date(Date.now() + 86_400_000).toISOString()],

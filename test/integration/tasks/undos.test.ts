@@ -16,8 +16,8 @@ const ERROR = { name: 'StepError', code: 'history_mismatch', message: 'no "charg
 const BLOCKED = { kind: 'blocked', steps: ['charge'], error: ERROR, delayMs: 60_000 };
 
 /** The job `a` is delivered. */
-async function running(mode: string, options = {}) {
-  const s = await scene(mode, options);
+async function running(mode: string, options = {}, env = {}) {
+  const s = await scene(mode, options, env);
   await s.submit('a');
   const add = async (message, entries, more = {}) =>
     s.write(message, (await s.history(message.jobId)).length, entries, more);
@@ -74,6 +74,36 @@ test('the undo of a call is owed once its child has completed', async () => {
   expect(await s.job('a')).toMatchObject({ undosOwed: 1 });
   expect((await s.entries('call'))[0]).toMatchObject({ input: 'hash', undo: true, job: 'x' });
   expect((await s.post('/jobs/a/cancel?force=true')).job.undosSkipped).toEqual(['x']);
+});
+
+test('the undo of a child is owed although its result does not fit the history', async () => {
+  const s = await running('pop', {}, { QUEEN_RAFT_ENTRY_MAX_BYTES: 1024 * 1024 });
+  await s.add(s.a, [call('x', { undo: true })]);
+  await s.finish({ x: 'x'.repeat(1024 * 1024 - 2) });
+  const end = { state: 'failed', completed: true, final: true };
+  await vi.waitFor(async () => expect(await s.entries('child')).toMatchObject([end]));
+  expect(await s.job('a')).toMatchObject({ undosOwed: 1 });
+});
+
+test('before cluster version 9, only the items with new entries have to wait', async () => {
+  const s = await running('pop', {}, { QUEEN_RAFT_MAX_CLUSTER_VERSION: 8 });
+  const item = (entry) => ({ id: 'a', leaseId: s.a.leaseId, entries: [entry] });
+  const { jobs } = await s.post('/jobs/steps', {
+    jobs: [start('x'), call('y'), run('z')].map(item),
+  });
+  const later = { code: 'cluster_version', retryable: true };
+  expect(jobs).toMatchObject([later, later, { status: 'stored' }]);
+});
+
+test('the abort of an encrypted job has the error of its ack', async () => {
+  const env = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
+  const s = await running('pop', { encryptionEnabled: true }, env);
+  const message = 'secret '.repeat(20);
+  await s.add(s.a, [start('charge')]);
+  await s.ack(s.a, { status: 'dlq', error: `TypeError [E1]: ${message}` });
+  expect(await s.entries('abort')).toMatchObject([
+    { error: { name: 'TypeError', code: 'E1', message } },
+  ]);
 });
 
 test('a call with an undo needs a child of its own', async () => {

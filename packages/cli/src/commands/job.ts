@@ -241,7 +241,9 @@ function stateOf({ state, leaseExpired, cancelRequested, waitingFor }: JobStatus
 function repairOf(status: JobStatus): string | undefined {
   const { id, state, failedWith, hasDependents, compensated, parent } = status;
   if (status.waitingFor === 'blocked')
-    return `roll its code back or fix it, and start a worker. Or give the stored step up: queen-ts job retry ${id} --force`;
+    return status.error?.includes('[history_mismatch]')
+      ? `roll its code back, and start a worker. Or give the stored step up: queen-ts job retry ${id} --force`
+      : `remove the cause, and then: queen-ts job retry ${id}`;
   if (state !== 'failed' || failedWith === 'dependency' || compensated) return undefined;
   // A child that a task has called runs again with its parent.
   if (parent !== undefined) return `queen-ts job get ${parent}`;

@@ -32,7 +32,13 @@ function judge(numbers: object, books: object, ask) {
   const driver = new EngineDriver();
   driver.plan(jobsCommand([{ id: 'a' }], driver.mintId()));
   const { state } = driver.engine;
-  const history = { ...NO_HISTORY, steps: 2, ...numbers, books: { ...NO_BOOKS, ...books } };
+  const history = {
+    ...NO_HISTORY,
+    steps: 2,
+    openChildren: 1,
+    ...numbers,
+    books: { ...NO_BOOKS, ...books },
+  };
   const job = { ...state.feature(Jobs).find(DEFAULT_TENANT, 'a'), history };
   const context = { state, limits: { entryBytesMax: MIB }, within: () => undefined };
   return ask(context, job);
@@ -53,6 +59,14 @@ test('a full history refuses steps first, and the entries that end a job never',
   expect(refusedAt({ length: 220_000 })).toBe(`${forward} failure blocked undoAttempt`);
   expect(refusedAt({ length: 330_000 })).toMatch(/late cancelCalls$/);
   expect(refusedAt({ length: 330_000 }, { owed: 0, marks: 1 })).toMatch(/abort undo$/);
+});
+
+test('a full quota refuses no entry that winds a job up', () => {
+  const refused = judge({}, { owed: 1 }, (context, job) => {
+    const full = { ...context, within: () => ({ code: 'quota_exceeded' }) };
+    return Object.keys(ENTRIES).filter((name) => refuseSent(full, job, [ENTRIES[name]]));
+  });
+  expect(refused.join(' ')).toBe('long run spared note failure');
 });
 
 test('events and steps do not take the room of each other', () => {

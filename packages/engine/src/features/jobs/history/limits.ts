@@ -41,11 +41,12 @@ export function refuseSent(
     if (kind === 'failure' || kind === 'final') return SHARE.FAILURE;
     if (json.length > JOB_LIMITS.resultBytes) return SHARE.FORWARD;
     if (kind === 'undo' || kind === 'abort') return left[kind]-- > 0 ? SHARE.OWED : SHARE.FORWARD;
-    if (kind === 'blocked' || kind === 'undoAttempt') return SHARE.STUCK;
+    if (kind === 'blocked' || (kind === 'undoAttempt' && owed > 0)) return SHARE.STUCK;
     // The start of a step that is stored looks like that of a new one.
     const mayBeLate = kind === 'start' && hasUndo && !isSpared && lateStarts-- > 0;
+    const cancels = kind === 'cancelCalls' && history.openChildren > 0;
     const isShort = json.length <= JOB_LIMITS.shortEntryBytes;
-    return isShort && (mayBeLate || kind === 'cancelCalls') ? SHARE.WINDING_UP : SHARE.FORWARD;
+    return isShort && (mayBeLate || cancels) ? SHARE.WINDING_UP : SHARE.FORWARD;
   };
   const share = entries.reduce((least, it) => Math.min(least, shareOf(it)), SHARE.OWED);
   // A step that has started must have room for its result.
