@@ -40,7 +40,7 @@ export function fetchTransport(
     throw invalidArgument('hostHeader needs the Node transport: fetch cannot set the Host header');
   }
   return {
-    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes }) {
+    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes, onChunk }) {
       const controller = new AbortController();
       const cancel = (): void => controller.abort();
       const init = { method, headers, signal: controller.signal, redirect: 'manual' as const };
@@ -52,6 +52,16 @@ export function fetchTransport(
         if (reader) {
           const stream = { next: async () => (await reader.read()).value, cancel };
           return { status: 200, retryAfter, text: '', stream };
+        }
+        const chunks = onChunk && response.status === 200 && response.body?.getReader();
+        if (chunks) {
+          const decoder = new TextDecoder();
+          let text = '';
+          for (let it = await chunks.read(); it.value !== undefined; it = await chunks.read()) {
+            onChunk(it.value);
+            text += decoder.decode(it.value, { stream: true });
+          }
+          return { status: 200, retryAfter, warning, text };
         }
         if (wantsBytes && response.status === 200 && response.arrayBuffer !== undefined) {
           const bytes = new Uint8Array(await response.arrayBuffer());

@@ -9,6 +9,10 @@ import type { Exchange, Transport, TransportRequest, TransportResponse } from '.
 const JOINED_TYPE = 'application/x-queen-calls';
 const SEPARATOR = '\u001E';
 
+/** Asks for each result as soon as it is there, if a call is slow. A part is the mark, a position, a result and the end. */
+const PARTS_ACCEPT = `${JOINED_TYPE}; parts=true, */*`;
+const [PART_MARK, PART_END] = ['\u001D', '\u001F'];
+
 /** The routes that take joined calls. */
 export const JOINED_PATHS = new Set([
   '/api/v1/ephemeral/ack',
@@ -41,6 +45,8 @@ interface Call {
   /** Set once it is sent. */
   cancel?: () => void;
   isCancelled?: true;
+  /** Set once its joined request has given it a result. */
+  isSettled?: true;
 }
 
 /** The calls that may share a request. */
@@ -144,8 +150,19 @@ export class JoiningTransport implements Transport {
     const { 'idempotency-key': _, ...shared } = request.headers;
     const headers = { ...shared, 'content-type': JOINED_TYPE };
     const body = calls.map(({ text }) => text).join('');
-    const exchange = this.#start({ ...request, headers, body });
     let wantedCount = calls.length;
+    // Ephemeral calls go to the owners of their partitions, of which one may hang.
+    const parts = request.path.includes('/ephemeral/') && {
+      headers: { ...headers, accept: PARTS_ACCEPT },
+      onChunk: partReader((position, result) => {
+        const call = calls[position];
+        if (call === undefined || call.isSettled) return;
+        if (!call.isCancelled) wantedCount -= 1;
+        call.cancel = () => {};
+        this.#settleCall(call, resultOf(result, undefined), true);
+      }),
+    };
+    const exchange = this.#start({ ...request, headers, body, ...parts });
     for (const call of calls)
       call.cancel = () => {
         if ((wantedCount -= 1) === 0) exchange.cancel();
@@ -154,23 +171,29 @@ export class JoiningTransport implements Transport {
       (response) => this.#settle(calls, response),
       () => {
         this.#form.failed();
-        for (const call of calls) call.resolve(exchange.response);
+        for (const call of calls) if (!call.isSettled) call.resolve(exchange.response);
       },
     );
   }
 
   /** Any failure of the whole request may be a proxy's that expects JSON, so the retries go alone. */
   #settle(calls: readonly Call[], response: TransportResponse): void {
+    if (calls.every((call) => call.isSettled)) return this.#form.succeeded();
     const [before, ...results] = response.text.split(SEPARATOR);
     const isJoined = response.status === 200 && before === '' && results.length === calls.length;
     if (isJoined) this.#form.succeeded();
     else if (response.status !== 429) this.#form.failed();
     for (const [i, call] of calls.entries()) {
       const own = isJoined ? resultOf(results[i]!, response.warning) : forAll(response);
-      const isRefused = isJoined ? own.status === TOO_LARGE : REFUSALS_OF_FORM.has(own.status);
-      if (!isRefused) call.resolve(own);
-      else if (!call.isCancelled) this.#sendAlone(call);
+      if (!call.isSettled) this.#settleCall(call, own, isJoined);
     }
+  }
+
+  #settleCall(call: Call, own: TransportResponse, isJoined: boolean): void {
+    call.isSettled = true;
+    const isRefused = isJoined ? own.status === TOO_LARGE : REFUSALS_OF_FORM.has(own.status);
+    if (!isRefused) call.resolve(own);
+    else if (!call.isCancelled) this.#sendAlone(call);
   }
 
   #sendAlone(call: Call): void {
@@ -196,6 +219,25 @@ function textOf({ body, headers }: TransportRequest): string | undefined {
   const key = headers['idempotency-key'];
   if (key !== undefined && !/^[!-~]+$/.test(key)) return undefined;
   return `${SEPARATOR}${key ?? ''}\n${body}`;
+}
+
+/** Reads a response that comes in parts, and ignores any other. */
+function partReader(
+  onPart: (position: number, result: string) => void,
+): (chunk: Uint8Array) => void {
+  let decoder: InstanceType<typeof TextDecoder> | null | undefined;
+  let rest = '';
+  return (chunk) => {
+    if (decoder === undefined && chunk.length > 0)
+      decoder = chunk[0] === PART_MARK.charCodeAt(0) ? new TextDecoder() : null;
+    if (!decoder) return;
+    const parts = (rest + decoder.decode(chunk, { stream: true })).split(PART_END);
+    rest = parts.pop()!;
+    for (const part of parts) {
+      const at = part.indexOf(SEPARATOR);
+      onPart(Number(part.slice(1, at)), part.slice(at + 1));
+    }
+  };
 }
 
 function resultOf(result: string, warning: string | undefined): TransportResponse {

@@ -18,12 +18,13 @@ export function nodeTransport(settings: Settings): Transport {
   const pools = new Map(urls.map((url) => [url, [poolOf(url), poolOf(url)]]));
   const side = new SideThread(trust);
   return {
-    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes, isSticky }) {
+    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes, isSticky, onChunk }) {
       if (hostHeader !== null) headers['host'] = hostHeader;
       const request = pools.get(baseUrl)![isSticky ? 1 : 0]!.request(method, path, headers);
       const response = new Promise<TransportResponse>((resolve, reject) => {
         request.on('error', reject);
         request.on('response', (incoming) => {
+          if (onChunk !== undefined && incoming.statusCode === 200) incoming.on('data', onChunk);
           if (isStreamed === true && incoming.statusCode === 200)
             resolve(streamedResponse(incoming));
           else readResponse(incoming, wantsBytes === true, { resolve, reject });

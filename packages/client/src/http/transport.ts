@@ -13,6 +13,8 @@ export interface TransportRequest {
   readonly wantsBytes?: boolean | undefined;
   /** The body of a 200 response is returned as `stream`. */
   readonly isStreamed?: boolean | undefined;
+  /** Gets the body of a 200 response as it arrives. The response has all of it too. */
+  readonly onChunk?: ((chunk: Uint8Array) => void) | undefined;
   /** It should use the connection of the last such request, which a load balancer has led to the same node. */
   readonly isSticky?: boolean | undefined;
 }

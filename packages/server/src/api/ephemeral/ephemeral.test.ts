@@ -1,9 +1,11 @@
 // What the conformance suite cannot do to a node that others use: the switch, the rate, the memory, and clients
 // that do not stay for their answer.
 
+import { Queen } from '@queen-ts/client';
 import { EPHEMERAL_LIMITS_DEFAULT } from '@queen-ts/cluster';
-import { afterEach, describe, expect, test } from 'vitest';
-import { HTTP_LIMITS_DEFAULT } from '../../http/sockets/http-server.ts';
+import { BrokerError } from '@queen-ts/protocol';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { HTTP_LIMITS_DEFAULT, HttpServer } from '../../http/sockets/http-server.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
 import type { EngineEdge } from '../../testing/engine-edge.ts';
 import { eventually } from '../../testing/eventually.ts';
@@ -83,6 +85,32 @@ test.each([
   });
   expect((await joined.text()).slice(1, 4)).toBe('413');
   expect((await send('POST', `${BASE}/${name}`, call)).status).toBe(status);
+});
+
+test('a joined send does not wait for another whose owner has frozen', async () => {
+  const { app, edge } = engineEdge();
+  const server = new HttpServer(app.fetch, HTTP_LIMITS_DEFAULT);
+  const { port } = await server.listen({ port: 0, host: '127.0.0.1' });
+  const queen = new Queen({ url: `http://127.0.0.1:${port}`, handleSignals: false });
+  const thaw = Promise.withResolvers<void>();
+  closers.push(async () => (thaw.resolve(), await queen.close(), server.close(0)));
+  const push = vi.spyOn(edge.ephemeral, 'push');
+  push.mockImplementation(async ({ partition }) => {
+    if (partition === 'frozen') await thaw.promise;
+    if (partition === 'full') throw new BrokerError('bad_request', 'é'.repeat(40_000));
+  });
+  const send = (partition) =>
+    queen.ephemeral.send('q', 1, { partition }).then(
+      () => 'sent',
+      ({ message }) => message,
+    );
+  const [alone, frozen, ...others] = ['a', 'frozen', 'b', 'full', 'c'].map(send);
+  const refused = expect.stringContaining('é'.repeat(100));
+  expect(await Promise.all([alone, ...others])).toEqual(['sent', 'sent', refused, 'sent']);
+  expect(edge.pushBudget.usedBytes).toBeGreaterThan(0);
+  thaw.resolve();
+  expect(await frozen).toBe('sent');
+  expect(push).toHaveBeenCalledTimes(5);
 });
 
 describe('an ephemeral pop', () => {

@@ -4,7 +4,7 @@
 import type { Caller } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import { Context } from 'hono';
-import { setImmediate } from 'node:timers';
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { HotEdge } from '../../edge.ts';
 import { withBody } from '../../http/body/with-body.ts';
@@ -24,6 +24,11 @@ const CALLS_MAX = 256;
 
 /** Begins each call and each result. JSON never holds it. */
 const SEPARATOR = '\u001E';
+
+/** With this in `Accept`, the results come one by one if a call takes longer than {@link PARTS_AFTER_MS}. */
+const PARTS_TYPE = `${JOINED_TYPE}; parts=true`;
+const PARTS_AFTER_MS = 100;
+const [PART_MARK, PART_END] = ['\u001D', '\u001F'];
 
 /** What a call takes while it runs, in items of a push. */
 const ITEMS_PER_CALL = 16;
@@ -56,26 +61,68 @@ export function joinable(edge: HotEdge, handler: Handler): Handler {
     }
   };
 
+  // The body keeps its room until the last call has ended, which may be after the response has begun.
   const runAll = (exchange: Exchange): Promise<Response> =>
-    withBody(exchange, admission, async (_, body, reservation) => {
-      const sent = splitCalls(exchange, body);
-      await takeItemRoom(reservation, sent.length * ITEMS_PER_CALL);
-      while (!mayBegin(reservation.caller)) await nextTurn();
-      const calls = sent.map((call) => exchangeOf(exchange, call));
-      const outgoing = exchange.env?.outgoing?.setMaxListeners(0);
-      const results = await joinResults(await Promise.all(calls.map(run)));
-      const size = { bytes: results.length, mayHaveChanged: true };
-      edge.responses.admit(reservation.caller, outgoing, size);
-      const warning = calls.map(warningHeader).find(Boolean);
-      const headers = {
-        'Content-Type': JOINED_TYPE,
-        ...(warning && { [WARNING_HEADER]: warning }),
-      };
-      return jsonBytes(results, 200, headers);
+    new Promise((respond, reject) => {
+      withBody(exchange, admission, async (_, body, reservation) => {
+        const sent = splitCalls(exchange, body);
+        await takeItemRoom(reservation, sent.length * ITEMS_PER_CALL);
+        while (!mayBegin(reservation.caller)) await nextTurn();
+        const calls = sent.map((call) => exchangeOf(exchange, call));
+        const outgoing = exchange.env?.outgoing?.setMaxListeners(0);
+        const responses = calls.map(run);
+        const all = Promise.all(responses);
+        if (acceptsParts(exchange) && (await isSlow(all))) {
+          respond(new Response(inParts(responses), { headers: headersOf(calls) }));
+          return void (await all);
+        }
+        const results = await joinResults(await all);
+        const size = { bytes: results.length, mayHaveChanged: true };
+        edge.responses.admit(reservation.caller, outgoing, size);
+        respond(jsonBytes(results, 200, headersOf(calls)));
+      }).catch(reject);
     });
 
   return (exchange) =>
     requestHeader(exchange, 'content-type') === JOINED_TYPE ? runAll(exchange) : handler(exchange);
+}
+
+function headersOf(calls: readonly Exchange[]): Record<string, string> {
+  const warning = calls.map(warningHeader).find(Boolean);
+  return { 'Content-Type': JOINED_TYPE, ...(warning && { [WARNING_HEADER]: warning }) };
+}
+
+/** Only ephemeral calls wait for different members. Their results are small, so the parts take no room. */
+function acceptsParts(exchange: Exchange): boolean {
+  const isEphemeral = exchange.req.path.includes('/ephemeral/');
+  return isEphemeral && requestHeader(exchange, 'accept')?.includes(PARTS_TYPE) === true;
+}
+
+function isSlow(work: Promise<unknown>): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, PARTS_AFTER_MS, true);
+    const end = (): void => {
+      clearTimeout(timer);
+      resolve(false);
+    };
+    work.then(end, end);
+  });
+}
+
+/** Each result as soon as it is there, with the position of its call. */
+function inParts(responses: readonly Promise<Response>[]): ReadableStream<Uint8Array> {
+  return new ReadableStream({
+    async start(controller) {
+      const write = async (response: Promise<Response>, position: number): Promise<void> => {
+        const result = await joinResults([await response]);
+        const [head, end] = [Buffer.from(`${PART_MARK}${position}`), Buffer.from(PART_END)];
+        controller.enqueue(Buffer.concat([head, result, end]));
+      };
+      // This rejects if the client has left, which only ends the stream.
+      await Promise.all(responses.map(write));
+      controller.close();
+    },
+  });
 }
 
 function splitCalls(exchange: Exchange, bytes: Uint8Array): JoinedCall[] {
