@@ -8,7 +8,7 @@ import type { State } from '../../state/state.ts';
 import { chargeWork } from '../../state/work.ts';
 import { mayClaim } from './claim.ts';
 import type { Claiming } from './claiming.ts';
-import { deferCold, isColdFor, prefetchSweep } from './cold.ts';
+import { deferCold, prefetchResumed, prefetchSweep } from './cold.ts';
 
 /** The partitions that a walk examines at a time, while the ring is empty and while it is not. */
 const WALK_STEPS = { EMPTY: 64, BUSY: 4 } as const;
@@ -18,8 +18,8 @@ const DEFERRED_MAX = 4096;
 
 /** The partitions that one pop tries for one group. Each comes at most once, unless a claim makes it ready again. */
 export class Candidates {
-  /** Whether the partitions so far were resumed ones. Those come only at the start. */
-  isResumed = true;
+  /** Whether a resumed partition may still follow. Those come only at the start. */
+  isAtStart = true;
   readonly #context: PlanContext;
   readonly #claiming: Claiming;
   readonly #group: GroupState;
@@ -27,18 +27,21 @@ export class Candidates {
   /** How many more partitions of the sweep are prefetched. */
   #prefetched = 0;
   #isLoading = false;
-  readonly #isOthersTurn: boolean;
+  /** How many more resumed partitions are prefetched. */
+  #resumedPrefetched = 0;
+  /** While the pop has this many claims, a partition that is not resumed has its turn. */
+  readonly #othersTurnAt: number;
 
   constructor(context: PlanContext, claiming: Claiming, group: GroupState) {
     this.#context = context;
     this.#claiming = claiming;
     this.#group = group;
-    this.#isOthersTurn = group.resumedStreak >= RESUMED_STREAK_MAX;
+    this.#othersTurnAt = group.resumedStreak >= RESUMED_STREAK_MAX ? claiming.claims.length : -1;
   }
 
   /** The next partition row. It is 0 if there is none, or if the pop has used up a budget or must wait for the disk. */
   next(): number {
-    const { state, letters } = this.#context;
+    const { letters } = this.#context;
     const claiming = this.#claiming;
     const group = this.#group;
     const { partitions } = group.queue;
@@ -47,9 +50,22 @@ export class Candidates {
       group.soloOrdinal = -1;
       if (row !== 0) return row;
     }
-    const resumed = this.isResumed ? this.#takeResumed() : 0;
-    if (resumed !== 0) return resumed;
-    this.isResumed = false;
+    this.isAtStart &&= (group.resumed?.size ?? 0) > 0;
+    if (this.isAtStart) {
+      const other = claiming.claims.length === this.#othersTurnAt ? this.#takeOther() : 0;
+      const row = other || this.#takeResumed();
+      if (row !== 0) return row;
+      if (this.#isLoading) return cutPop(this.#context.state, claiming, group);
+      this.isAtStart = false;
+    }
+    return this.#takeOther();
+  }
+
+  #takeOther(): number {
+    const { state, letters } = this.#context;
+    const claiming = this.#claiming;
+    const group = this.#group;
+    const { partitions } = group.queue;
     for (;;) {
       if (group.walkFrom < partitions.end) claiming.scansLeft -= walk(state, group);
       if (!group.mayHaveWork) return 0;
@@ -69,14 +85,18 @@ export class Candidates {
 
   #takeResumed(): number {
     const group = this.#group;
-    const { resumed } = group;
-    // A pop takes as many as it has room for, and the turn of the others comes with the next one.
-    if (resumed === undefined || this.#isOthersTurn) return 0;
+    const resumed = group.resumed!;
     const { state, letters } = this.#context;
-    if (state.blocks.waits.isStalled || !letters.hasRoom) return 0;
+    if (state.blocks.waits.isStalled || !letters.hasRoom || this.#isLoading) return 0;
     for (; resumed.size > 0 && this.#claiming.scansLeft > 0; this.#claiming.scansLeft -= 1) {
+      this.#resumedPrefetched ||= prefetchResumed(this.#context, this.#claiming, group);
+      if (this.#resumedPrefetched === 0) {
+        this.#isLoading = true;
+        return 0;
+      }
+      this.#resumedPrefetched -= 1;
       const row = group.queue.partitions.row(resumed.shift());
-      if (row === 0 || isColdFor(state, group, row)) continue;
+      if (row === 0) continue;
       group.resumedStreak += 1;
       return row;
     }

@@ -16,6 +16,9 @@ const LOOK_AHEAD = 16;
 /** A pop that has claimed something cannot wait. It reads so small a rest synchronously, instead of leaving it out. */
 const SMALL_REST = { PARTITIONS: 16, MESSAGES: 256 } as const;
 
+/** The ordinals of the resumed partitions of one round of prefetching. */
+const PEEKED = new Uint32Array(256);
+
 /** Whether a group's next message in a partition is in a segment. */
 export function isColdFor(state: State, group: GroupState, row: number): boolean {
   return (
@@ -67,6 +70,35 @@ export function prefetchSweep(context: PlanContext, claiming: Claiming, group: G
   };
   if (!sweep.wait.isLoading(stored) && !sweep.wait.mustWait(stored, prefetch)) return count;
   if (claiming.claims.length > 0 && isSmallRest(state, claiming, group)) return size;
+  context.isPopLoading = claiming.isCut = true;
+  return 0;
+}
+
+/**
+ * Prefetches for the next resumed partitions, of which there is at least one. Returns how many a pop may take now; with
+ * 0 the pop is marked as loading.
+ */
+export function prefetchResumed(
+  context: PlanContext,
+  claiming: Claiming,
+  group: GroupState,
+): number {
+  const { state } = context;
+  const { stored } = state.payload;
+  const resumed = group.resumed!;
+  if (stored === undefined) return resumed.size;
+  const wanted = Math.max(1, Math.min(claiming.partitionsLeft, claiming.messagesLeft));
+  const count = resumed.peek(PEEKED, Math.min(wanted, PEEKED.length));
+  const cold: number[] = [];
+  for (let i = 0; i < count; i += 1) {
+    const row = group.queue.partitions.row(PEEKED[i]!);
+    if (row !== 0 && isColdFor(state, group, row)) cold.push(row);
+  }
+  if (cold.length === 0) return count;
+  const { wait } = (group.cold ??= new ColdSweep());
+  const prefetch = (): boolean =>
+    cold.filter((row) => !prefetchNext(state, claiming, group, row)).length === 0;
+  if (!wait.isLoading(stored) && !wait.mustWait(stored, prefetch)) return count;
   context.isPopLoading = claiming.isCut = true;
   return 0;
 }

@@ -87,7 +87,7 @@ function claimReady(
     const reason = claimRow(
       context,
       claiming,
-      candidates.isResumed ? undefined : firsts,
+      candidates.isAtStart ? undefined : firsts,
       group,
       row,
     );
