@@ -16,6 +16,8 @@ interface Run {
 export interface Delivery {
   /** Its leases take slots that a pool limits. */
   readonly holdsSlots?: boolean;
+  /** Keys of a pool compete for its slots. */
+  readonly sharesSlots?: boolean;
   readonly messages?: Message[];
   readonly attempts?: readonly Run[];
 }

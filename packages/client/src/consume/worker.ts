@@ -41,8 +41,14 @@ export class Worker extends JobOwner implements SlotsHost {
   #confirmation: AbortController | undefined;
   readonly #slots: Slots;
   readonly #prefetch = new Prefetch();
-  readonly #onDelivery = (delivery: Delivery): void =>
+  /** Whether its last delivery came from a pool in which keys compete. */
+  #sharesSlots = false;
+  /** Such jobs that have ended. Until their acks arrive the pool counts their slots, and would favour the slower keys. */
+  readonly #endingJobs = new Set<Job>();
+  readonly #onDelivery = (delivery: Delivery): void => {
+    if (delivery.messages?.length) this.#sharesSlots = delivery.sharesSlots === true;
     this.#prefetch.noteDelivery(delivery, this.connection.settings.timers.now());
+  };
   readonly #pace = new Pace();
   readonly #suspects = new Suspects(this.connection, {
     isIdle: () => !this.isWorking,
@@ -102,6 +108,7 @@ export class Worker extends JobOwner implements SlotsHost {
   onConfirmed(job: Job): void {
     this.jobs.delete(job);
     if (this.#lateJobs.size > 0) this.#lateJobs.delete(job);
+    if (this.#endingJobs.size > 0) this.#endingJobs.delete(job);
     this.#confirmation?.abort();
     this.#confirmation = undefined;
     this.#pumpSoon();
@@ -110,6 +117,9 @@ export class Worker extends JobOwner implements SlotsHost {
   onJobEnd(job: Job, durationMs: number): void {
     const isLate = job.claims.some((claim) => claim.neededLeaseMs !== undefined);
     if (isLate && this.jobs.has(job)) this.#lateJobs.add(job);
+    // An ack by lease travels with the next pop.
+    if (this.#sharesSlots && !job.claims[0]!.isAckedByLease && this.jobs.has(job))
+      this.#endingJobs.add(job);
     this.#takenCount -= job.messageCount - job.startedCount;
     this.#prefetch.noteJob(durationMs);
     this.#pace.noteJob(job.startedCount, durationMs);
@@ -183,7 +193,7 @@ export class Worker extends JobOwner implements SlotsHost {
   #slotsToPoll(): number {
     const ahead = this.#aheadCount;
     const capacity = this.capacity + ahead;
-    const free = this.#freeSlots + ahead;
+    const free = this.#freeSlots + (ahead > 0 ? ahead : -this.#endingJobs.size);
     // While acks are stuck, more messages would only pile up behind them.
     if (free <= 0 || this.jobs.size >= 2 * capacity || this.#remainingCount <= 0) return 0;
     if (this.#lateJobs.size > 0 || this.#suspects.isIsolating) return 0;

@@ -84,6 +84,7 @@ export function renderFramedPop(
       jobSteps: showJobSteps(claims),
       filtered: outcome.filtered && true,
       holdsSlots: outcome.holdsSlots,
+      sharesSlots: outcome.sharesSlots,
       receipts: mode && new PopReceipts(outcome, signer!, calendar).runs(),
       ...source.sideKeys,
     }),

@@ -149,6 +149,8 @@ export interface PopOutcome {
   readonly conflationConflict: boolean;
   /** Its leases take slots that a pool limits, so a worker must not prefetch. A repeated pop does not say so. */
   readonly holdsSlots?: true;
+  /** Keys of a pool compete for its slots, so a worker's pop should not overtake its acks. A repeated pop does not say so. */
+  readonly sharesSlots?: true;
   /** Set for a filtered group: how its route is doing. */
   readonly filtered?: 'current' | 'catching-up' | 'stalled';
   /** Runs of messages that are at a later or last attempt, in the order of the claims. */

@@ -104,6 +104,7 @@ export const POP_OUTCOME: fc.Arbitrary<PopOutcome> = recordOf(
     conflation: fc.boolean(),
     conflationConflict: fc.boolean(),
     holdsSlots: maybe(TRUE),
+    sharesSlots: maybe(TRUE),
     filtered: maybe(fc.constantFrom('current', 'catching-up', 'stalled')),
     attempts: maybe(fc.array(ATTEMPT, { minLength: 1, maxLength: 2 })),
     receipts: maybe(

@@ -159,7 +159,15 @@ const SETTLE = fc.integer({ min: 1, max: 4 }).chain((itemCount) => {
 /** Only a pop that commits on delivery is remembered. It has messages, and no lease or receipts. */
 function committedPop(pop: PopOutcome): Remembered<PopOutcome> {
   // The engine adds `filtered` from the state of the group.
-  const { pause: _1, holdsSlots: _2, attempts: _3, receipts: _4, filtered: _5, ...rest } = pop;
+  const {
+    pause: _1,
+    holdsSlots: _2,
+    attempts: _3,
+    receipts: _4,
+    filtered: _5,
+    sharesSlots: _6,
+    ...rest
+  } = pop;
   const claims = pop.claims.map((claim) => {
     const { handouts: _, ...kept } = claim;
     return kept;

@@ -249,6 +249,8 @@ class PoolPop {
       if (this.#firsts.pendingLeases > leasesBefore) pool.addSlots(key, 1, true);
       this.#takeFrom(key, count);
       this.#takeFrom(TOTAL, count);
+      claiming.sharesSlots ||=
+        this.#slotsPerMessage !== 0 && pool.keys.rows.allocator.liveCount > 1;
       const turns = isCold ? chargeColdTurn(member, flow) : 1;
       pool.claimed(member, flow, count * turns, this.#slotsPerMessage !== 0);
     }

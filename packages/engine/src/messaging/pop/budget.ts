@@ -23,6 +23,7 @@ export function startClaiming({ limits }: PlanContext, command: PopCommand): Cla
     bytesLeft: limits.popBytesMax,
     scansLeft: limits.partitionsScannedMax,
     holdsSlots: false,
+    sharesSlots: false,
     messageCount: 0,
     heldUntilUs: 0,
     isConflating: false,

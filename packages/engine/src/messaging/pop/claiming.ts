@@ -28,6 +28,8 @@ export interface Claiming {
   scansLeft: number;
   /** Whether a claim has taken slots that a pool limits. */
   holdsSlots: boolean;
+  /** Whether a claim has taken slots of a pool in which several keys compete. */
+  sharesSlots: boolean;
   /** Whether the pop ended because it ran out of scans. */
   isCut: boolean;
   messageCount: number;

@@ -77,6 +77,7 @@ export function* renderPop(
     (conflationConflict ? ',"conflationConflict":true' : '') +
     (filtered ? ',"filtered":true' : '') +
     (outcome.holdsSlots ? ',"holdsSlots":true' : '') +
+    (outcome.sharesSlots ? ',"sharesSlots":true' : '') +
     (autopilot ? `,"autopilot":${JSON.stringify(autopilot)}` : '') +
     (mode === undefined ? '' : `,"mode":"${mode}"`);
   // In pop mode, a pool may take a partition in several parts.

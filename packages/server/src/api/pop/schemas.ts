@@ -93,6 +93,12 @@ export const PopAnswer = z.object({
     .literal(true)
     .optional()
     .describe('The leases take slots that a pool limits, so a worker should not prefetch.'),
+  sharesSlots: z
+    .literal(true)
+    .optional()
+    .describe(
+      'Keys of a pool compete for the slots, so a worker should pop with its acks or after them.',
+    ),
   conflation: z.literal(true).optional(),
   conflationConflict: z
     .literal(true)
