@@ -23,7 +23,7 @@ test.each([
   const counts = new Int32Array(new SharedArrayBuffer(8));
   const messages = ['a', 'b'].map((id) => ({ transactionId: id, partitionId: id, ...holdOf(id) }));
   const broker = new Worker(BROKER, { eval: true, workerData: { counts, messages }, execArgv: [] });
-  onTestFinished(async () => void (await broker.terminate()));
+  onTestFinished(() => broker.terminate().then(() => {}));
   const [port] = await once(broker, 'message');
   let nowMs = 0;
   const queen = new Queen({

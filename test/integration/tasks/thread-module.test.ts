@@ -8,7 +8,7 @@ const MODULE = new URL('./thread-module.ts', import.meta.url);
 
 test('a module that starts threads itself ends the worker', async () => {
   const { queen } = await start();
-  const worker = queen.work(`${MODULE}?works`, { threads: 1 });
+  const worker = queen.work(`${MODULE.href}?works`, { threads: 1 });
   await expect(worker).rejects.toThrow('move that call to another file');
 });
 

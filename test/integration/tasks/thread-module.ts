@@ -1,5 +1,7 @@
 // The module of thread-module.test.ts.
 
+/* oxlint-disable no-console -- The test is about this output. */
+
 import { Queen, task } from '@queen-ts/client';
 
 export const talk = task('talk', {

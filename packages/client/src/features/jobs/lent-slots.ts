@@ -50,7 +50,9 @@ export function lendWhileQueued(
   const checkIn = (delayMs: number): void => {
     end = host.connection.settings.timers.schedule(delayMs, () => void read().then(check, again));
   };
-  const again = (): void => void (isOver || checkIn(CHECK_MS));
+  const again = (): void => {
+    if (!isOver) checkIn(CHECK_MS);
+  };
   const check = (status: JobStatus | undefined): void => {
     if (isOver || status === undefined || !host.consumes(status.queue)) return;
     if (status.state !== 'waiting') return again();

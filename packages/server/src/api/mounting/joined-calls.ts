@@ -74,7 +74,8 @@ export function joinable(edge: HotEdge, handler: Handler): Handler {
         const all = Promise.all(responses);
         if (acceptsParts(exchange) && (await isSlow(all))) {
           respond(new Response(inParts(responses), { headers: headersOf(calls) }));
-          return void (await all);
+          await all;
+          return;
         }
         const results = await joinResults(await all);
         const size = { bytes: results.length, mayHaveChanged: true };
