@@ -4467,6 +4467,8 @@ type JobWritesBody = {
     readonly dueMs?: number | null | undefined;
     /** Gives the job back until its history grows. */
     readonly suspend?: boolean | null | undefined;
+    /** The worker runs undos. Otherwise it cannot read a job that has an `abort`. */
+    readonly undos?: boolean | null | undefined;
   }[];
 };
 
