@@ -254,8 +254,7 @@ export type { JobHolder, JobReport, JobState } from './features/jobs/convention.
 export type { JobItem, JobsCommand, JobsOutcome } from './features/jobs/feature.ts';
 export { bytesOfWrite } from './features/jobs/history.ts';
 export type { HistoryWrite, HistoryWritten, SentEntry } from './features/jobs/history.ts';
-export { parseEvent, parseWrites } from './features/jobs/history-request.ts';
-export type { SentWrite } from './features/jobs/history-request.ts';
+export { parseEvent, parseWrites, type SentWrite } from './features/jobs/history-request.ts';
 export { parseJobValue, type JobValue } from './features/jobs/kv-value.ts';
 export { isMarked, stepAt } from './features/jobs/marks.ts';
 export { parseReport } from './features/jobs/report.ts';
@@ -296,7 +295,8 @@ export type {
   KafkaTransactionOperation,
   KafkaTransactionOutcome,
 } from './features/kafka-transactions/feature.ts';
-export * from './features/kafka-transactions/rows.ts';
+export { KAFKA_TRANSACTION_ROWS } from './features/kafka-transactions/rows.ts';
+export type { KafkaTransactionRow } from './features/kafka-transactions/rows.ts';
 export { readStagedBatch, writeStagedBatch } from './features/kafka-transactions/staged-batch.ts';
 export type { KeyChange, KeyTable, StoredKey } from './features/keys/feature.ts';
 export { isKvWrite, KV_LIMITS, storesValue } from './features/kv/feature.ts';
@@ -382,7 +382,8 @@ export {
   timerNameProblem,
 } from './features/timers/request.ts';
 export type { TimerLimits, TimersContext, TimerSettings } from './features/timers/request.ts';
-export * from './features/timers/response.ts';
+export { renderTimerResult, renderTimerResults } from './features/timers/response.ts';
+export type { TimerResult } from './features/timers/response.ts';
 export { TRACE_RETENTION_SECONDS_DEFAULT, type TraceEvent } from './features/traces/feature.ts';
 export { parseTrace } from './features/traces/request.ts';
 export { InputError } from './input/input-error.ts';
