@@ -124,6 +124,12 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
       }),
     }),
   ],
+  unblockJobs: [
+    limitCase({
+      limits: { queue: { max: 512, status: 400 } },
+      body: (_, { queue }) => ({ queue: 'q'.repeat(queue) }),
+    }),
+  ],
   readJobs: [
     limitCase({
       limits: { count: { max: 1000, status: 400 }, id: { max: 128, status: 400 } },
