@@ -13,7 +13,7 @@ import { MARK, NO_BOOKS, NO_HISTORY, hasMark } from './history.ts';
 import type { History } from './history.ts';
 
 /** By what an entry is for: how many times the limits of entries and bytes it may use. */
-export const SHARE = {
+const SHARE = {
   FORWARD: 1,
   FAILURE: 9 / 8,
   /** From here on, a full quota refuses none. */
