@@ -547,3 +547,17 @@ test('at cluster version 8 the definition is in the options of the queue', async
   expect(await queen.run(flow, 1)).toBe(1);
   expect((await queen.admin.getQueue('t')).options).toMatchObject({ retryLimit: 1 });
 });
+
+test('a task that has just become ordered refuses a call into its own partition', async () => {
+  const { queen, clock } = await start();
+  const old = queen.work(task('flow', { run: (_, { step }) => step.sleep('nap', '1h') }));
+  await queen.submit(task('flow'));
+  await clock.advance(10);
+  await old.close();
+  const contract = task('flow', { partition: () => 'p' });
+  void queen.work(contract.implement((_, { step }) => step.call('own', contract)));
+  await clock.advance(10);
+  const job = await queen.submit(contract);
+  await clock.advance(1000);
+  expect(await job.status()).toMatchObject({ state: 'failed' });
+});

@@ -71,9 +71,13 @@ const KNOWN: Record<string, [Node[], Partial<Scenario>, withCatch: string, withU
     'blocked',
   ],
   'a deploy that removes a call whose child runs': [
-    [{ op: 'call', id: 'pay' }, { op: 'refuse', id: '' }],
-    { disturbances: [{ request: 0, isAfter: true, what: { kind: 'remove', at: 0 } }], eventS: 3 },
+    [
+      { op: 'call', id: 'pay' },
+      { op: 'refuse', id: '' },
+    ],
+    { disturbances: [{ request: 1, isAfter: true, what: { kind: 'remove', at: 0 } }], eventS: 3 },
     'blocked',
+    'failed',
   ],
   'calls whose list a deploy reorders': [
     [{ op: 'items', id: 'link', items: ['ada', 'bob'], names: 'calls', checks: false }, nap],
@@ -87,7 +91,10 @@ test.for(Object.keys(KNOWN).flatMap((what) => ['catch', 'undo'].map((style) => [
   async ([what, style]) => {
     const [body, scenario, withCatch, withUndo = withCatch] = KNOWN[what];
     const played = await play(product, { disturbances: [], ...scenario, program: { style, body } });
-    expect(played, JSON.stringify(played)).toMatchObject({ faults: [], state: style === 'undo' ? withUndo : withCatch });
+    expect(played, JSON.stringify(played)).toMatchObject({
+      faults: [],
+      state: style === 'undo' ? withUndo : withCatch,
+    });
   },
 );
 

@@ -99,8 +99,8 @@ function blockOfWaiting(replay: Replay): Block | undefined {
     const message = `the step "${step.name}" would start, but the code has not reached the stored step "${name}", which ${cause}: roll back, or retry the job with force`;
     if (name !== undefined) return mismatch(name, message);
   }
-  const isGivenUp = (name: string): boolean => replay.recordOf(name)?.entry.givenUp === true;
-  if (open.size === 0 || !open.keys().every(isGivenUp)) return undefined;
+  for (const name of open.keys()) if (!replay.recordOf(name)?.entry.givenUp) return undefined;
+  if (open.size === 0) return undefined;
   const name = [...open.keys()].at(-1)!;
   return mismatch(name, `the code has returned to the wait "${name}", which has lost a race`);
 }
@@ -120,7 +120,7 @@ function afterReturn(replay: Replay, result: unknown, job: Tries): Action {
   // An earlier call has lost a race.
   const isUnsent = ({ kind, record, askedAfter }: Step): boolean =>
     kind === 'call' && (record?.state ?? 'due') === 'due' && askedAfter === replay.deliveredCount;
-  const unsent = unnamed.find(isUnsent) ?? open.values().find(isUnsent);
+  const unsent = unnamed.find(isUnsent) ?? [...open.values()].find(isUnsent);
   if (unsent !== undefined) {
     const message = `the code has returned without awaiting the call "${unsent.given}", so its child has not run: await it, as in Promise.all(items.map(…))`;
     return afterThrow(replay, new NonRetryableError(message), job);
@@ -147,7 +147,7 @@ function afterThrow(replay: Replay, thrown: unknown, { attempt, isLastAttempt }:
   // If the code of a cancelled job may have missed a compensation, the job leaves a dead letter.
   if (history.cancellation !== undefined && !isFinal) {
     const isReached = (it: StepRecord): boolean => !it.isAction || names.has(it.name);
-    if (!reactions.isInterrupted && history.steps.values().every(isReached))
+    if (!reactions.isInterrupted && [...history.steps.values()].every(isReached))
       return endCancelled(replay);
     if (undos.unreached !== undefined) return abort(replay, undefined);
     if (status === 'retry') error = new Error(describeError(error), { cause: error });
@@ -163,7 +163,8 @@ function afterThrow(replay: Replay, thrown: unknown, { attempt, isLastAttempt }:
   }
   const last = replay.lastAction?.record && replay.lastAction.name;
   const isNews =
-    (isOver && (isOfStep || steps.length > 0)) || (last ?? history.lastBeforeThrow) !== history.lastBeforeThrow;
+    (isOver && (isOfStep || steps.length > 0)) ||
+    (last ?? history.lastBeforeThrow) !== history.lastBeforeThrow;
   const failure: Draft = {
     kind: 'failure',
     steps: isOver ? steps : [],
@@ -232,7 +233,8 @@ function blame(
     isOfStep: blamed.length > 0,
     // A retry must not repeat a step that has succeeded.
     steps: Array.from(new Set([...blamed, ...failed]), ({ name }) => name).filter(
- (name) => steps.get(name)?.kind !== 'run' || steps.get(name)!.error !== undefined),
+      (name) => steps.get(name)?.kind !== 'run' || steps.get(name)!.error !== undefined,
+    ),
     final: blamed.some((it) => !latest.has(it)),
   };
 }

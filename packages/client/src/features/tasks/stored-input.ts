@@ -56,7 +56,7 @@ export function noteOf(given: unknown, parsed: unknown): InputNote {
     // A cycle ends at the depth.
     return (
       path.length < 100 &&
-      keys.values().every((key) => compare(ownOf(old, key), ownOf(after, key), [...path, key]))
+      [...keys].every((key) => compare(ownOf(old, key), ownOf(after, key), [...path, key]))
     );
   };
   const json = compare(given, parsed, []) ? JSON.stringify(changes) : undefined;

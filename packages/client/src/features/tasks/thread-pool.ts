@@ -171,7 +171,7 @@ class TaskThread implements AttemptListener {
     if (tick < SILENT_TICKS || tick % 2 > 0) return;
     if (cancelledTick === undefined)
       void port.isCancelled().then((it) => it && (watch.cancelledTick ??= watch.silentTicks));
-    else if ((tick - cancelledTick) * TICK_MS >= leaseMs && steps.values().every(Boolean))
+    else if ((tick - cancelledTick) * TICK_MS >= leaseMs && [...steps.values()].every(Boolean))
       void this.end(new Error('the code has ignored the cancellation of its job'), []);
   }
 

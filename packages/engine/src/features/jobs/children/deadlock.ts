@@ -217,7 +217,7 @@ class Search {
     return (
       parent.places.some((it) => it.partition === partition && it.offset < offset) &&
       isJobFor(waiter, parent.group!) &&
-      this.#context.state.groups.get(parent.runner)?.isPopMode !== true
+      this.#context.state.groups.get(parent.runner)?.keepsOrder !== false
     );
   }
 }
