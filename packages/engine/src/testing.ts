@@ -30,6 +30,7 @@ export { lastNumber, SIDE, splitSideKey } from './features/jobs/records/keys.ts'
 export { decodeChange } from './features/jobs/records/delta.ts';
 export { readRanges } from './features/jobs/ranges/codec.ts';
 export type { JobRun, JobSteps } from './features/jobs/ranges/codec.ts';
+export { cancelCauseOf } from './features/jobs/records/phase.ts';
 export { decodeJob, isHeldJob, isOpenState, isSuspended } from './features/jobs/records/record.ts';
 export type { Job } from './features/jobs/records/record.ts';
 export { jobsCommand } from './testing/jobs.ts';

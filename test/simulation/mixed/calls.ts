@@ -1,7 +1,7 @@
 // Workers that call children, operators who retry, and the properties of parents. Any worker may complete a parent
 // that has woken.
 
-import { isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
+import { cancelCauseOf, isSuspended, jobsCommand, popCommand } from '@queen-ts/engine/testing';
 import type { Job } from '@queen-ts/engine/testing';
 import type { PopOutcome } from '@queen-ts/protocol';
 import { callCommand } from '../flows/call-command.ts';
@@ -223,12 +223,22 @@ export class MixedCalls {
     if (job.history.steps > (old.history?.steps ?? 0)) return this.#problemOfCall(old, job);
     const calls = this.#stored.get(job.id) ?? [];
     const children = calls.flatMap((it) => it.shared ?? it.children);
-    const open = children.filter((it) => !this.#ended.has(it));
+    const isDetached = (id: string): boolean =>
+      cancelCauseOf(job) !== undefined &&
+      calls.some((it) => it.children.includes(id)) &&
+      this.#goesOnForOthers(id);
+    const open = children.filter((it) => !this.#ended.has(it) && !isDetached(it));
     if (job.history.openChildren < open.length) return `goes on before its child ${open.join()}`;
     if (!isSuspended(old) || isSuspended(job) || !isOpenState(job.state)) return undefined;
     if (job.history.length === old.history!.length) return 'goes on without news';
     if (job.history.openChildren < old.history!.openChildren) this.#scene.host.count('jobResumed');
     return undefined;
+  }
+
+  /** Whether a second parent may have found a child, or a sibling that depends on it. */
+  #goesOnForOthers(id: string): boolean {
+    const needs = (it: string): boolean => it === id || this.#known.dependenciesOf(it).some(needs);
+    return this.#shared.values().some(needs);
   }
 
   #problemOfCall(old: Job, job: Job): string | undefined {
