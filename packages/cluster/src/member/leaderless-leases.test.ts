@@ -4,9 +4,14 @@ import { popCommand, setModeCommand } from '@queen-ts/engine/testing';
 import { expect, test } from 'vitest';
 import { TestMembers } from '../testing/test-members.ts';
 
-test.each(['ordered', 'pop'])(
-  'a new leader gives the holder one lease time in %s mode, and no more',
-  async (mode) => {
+test.each([
+  ['ordered', 'cut'],
+  ['pop', 'cut'],
+  ['ordered', 'freeze'],
+  ['pop', 'freeze'],
+])(
+  'a holder in %s mode gets one lease time after a %s of all members, and no more',
+  async (mode, fault) => {
     const cluster = await TestMembers.start();
     const options = () => ({ deadlineUs: cluster.time.monotonicUs() + 30_000_000 });
     let count = 0;
@@ -23,9 +28,12 @@ test.each(['ordered', 'pop'])(
     expect(await pop()).toBe(1);
 
     const members = [...cluster.members.values()];
-    for (const member of members) cluster.isolate(member);
-    await cluster.time.pass(8_000_000);
-    for (const member of members) cluster.heal(member);
+    if (fault === 'freeze') cluster.time.stall(8_000_000);
+    else {
+      for (const member of members) cluster.isolate(member);
+      await cluster.time.pass(8_000_000);
+      for (const member of members) cluster.heal(member);
+    }
     while (members.some(({ broker }) => broker.status().leaderId === 0))
       await cluster.time.pass(100_000);
     await cluster.time.pass(3_000_000);

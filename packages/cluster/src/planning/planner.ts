@@ -57,7 +57,7 @@ export interface CycleTime {
   readonly stampUs: number;
   /** Monotonic time now, for deadlines. */
   readonly monotonicUs: number;
-  /** One object for all cycles of a leadership. */
+  /** The same object in all cycles until the next one. */
   readonly vacancy?: Vacancy | undefined;
   /** Set while the cluster has no identity; the cycle then plans the genesis first. */
   readonly genesis: ClusterIdentity | undefined;

@@ -128,8 +128,8 @@ export interface LeaderClockStart {
 
 /** The source of log time during one leadership. */
 export class LeaderClock {
-  /** The time before this leadership in which no entry was written. */
-  readonly vacancy: Vacancy;
+  /** The latest time in which no lease could be renewed: before this leadership, or while this process stood still. */
+  vacancy: Vacancy;
   readonly #clock: Clock;
   /** Log time minus monotonic time. */
   #offsetUs: number;
