@@ -18,10 +18,11 @@ export interface Part {
 
 /** The parts, in the order of their first runs. A run takes up to a few minutes on two cores. */
 export const PARTS: readonly Part[] = [
+  tests('properties', 2, ['check:unit', '--exclude=**/*.long.*', '--exclude=test/model/**']),
+  tests('models', 4, ['test:long', 'test/model/'], { QUEEN_TEST_CASES_PERCENT: '20' }),
   tool('simulator', 6, 'sim --seeds 200 --base'),
   tool('flows', 2, 'sim --profile flows --seeds 40 --base'),
   tool('restores', 1, 'sim --profile restores --seeds 60 --base'),
-  tests('models', 4, ['test:long', 'test/model/'], { QUEEN_TEST_CASES_PERCENT: '20' }),
   tool('chaos', 4, 'chaos --minutes 3 --seed'),
   tool('routes', 2, 'fuzz:routes --requests 20000 --seed'),
   tool('limits', 3, 'fuzz:limits --trials 1 --oversized 2 --seed'),
@@ -29,7 +30,6 @@ export const PARTS: readonly Part[] = [
   tool('binary', 0.5, 'fuzz:binary --bodies 100000 --seed'),
   tool('batches', 0.5, 'fuzz:batches --batches 50000 --seed'),
   tool('kafka', 1, 'fuzz:kafka --requests 20000 --seed'),
-  tests('properties', 2, ['check:unit', '--exclude=**/*.long.*', '--exclude=test/model/**']),
   tool('chaos-workers', 4, 'chaos --minutes 3 --workers 1 --seed'),
   tool('aged', 4, 'chaos:aged --minutes 6 --hold-seconds 20 --seed'),
 ];

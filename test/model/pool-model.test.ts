@@ -200,7 +200,8 @@ test.each(SEEDS)('seed %d: limits hold, no slot leaks, and every message is deli
 test('the same holds while the flows have too little memory, and they stay within it', () => {
   // A flow takes 120 bytes. A pool's fixed memory covers 8, and each group may have 2 more in any case.
   const poolRows = { bytesMax: 240, flowsMin: 2 };
-  const flowsMax = 8 + 2 + QUEUES.length * 2;
+  // The one worker that names its partition may wait with a further flow.
+  const flowsMax = 8 + 2 + QUEUES.length * 2 + 1;
   let shortSteps = 0;
   for (const seed of SEEDS.slice(0, Math.ceil(SEEDS.length / 2))) {
     play(seed, { poolRows }, (pools) => {
