@@ -68,6 +68,9 @@ export const JOBS: Section = {
       expect(await scene.post('/jobs/steps', { jobs: [item] })).toMatchObject({
         jobs: [{ status: 'suspended', length: 2 }],
       });
+      expect(await scene.post('/jobs/unblock', { queue: scene.queue })).toMatchObject({
+        blocked: 0,
+      });
       await scene.post(`/jobs/${id}/events`, { name: 'approved', data: true });
       await take(scene);
       expect(await scene.get(`/jobs/${id}/history`)).toMatchObject({

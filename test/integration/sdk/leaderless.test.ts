@@ -62,6 +62,12 @@ test.each([
   expect(signal.aborted).toBe(isLost);
 });
 
+test('it is aborted 30 s after its lease, since its node may only be cut off', async () => {
+  const { signal, passProbed } = await start('no_leader');
+  await passProbed(36_000);
+  expect(signal.reason).toMatchObject({ code: 'lease_lost' });
+});
+
 test('it is aborted if the cluster may have a leader', async () => {
   const { signal, passProbed } = await start('leader_unreachable');
   await passProbed(4000);

@@ -195,6 +195,43 @@ test('code that hangs before its stored steps blocks the job, and a rollback com
   expect(await job.result()).toBe('old');
 });
 
+test('code that reaches a compensation only after other work is not left blocked', async () => {
+  const { queen, clock } = await start();
+  const flow = task('flow', {
+    run: (_, { step }) =>
+      Promise.all([
+        step.run(
+          'a',
+          ({ attempt }) =>
+            attempt > 1 ? 1 : clock.sleep(500).then(() => Promise.reject(new Error('down'))),
+          { backoff: '10s' },
+        ),
+        clock.sleep(100).then(() => step.run('b', () => 2, { cancellable: false })),
+      ]),
+  });
+  const worker = queen.work(flow);
+  const job = await queen.submit(flow);
+  await clock.advance(2000);
+  await worker.close();
+  await clock.advance(10_000);
+  void queen.work(flow);
+  await clock.advance(5000);
+  expect(await job.status()).toMatchObject({ result: [1, 2] });
+});
+
+test('while the cluster version is held, a step keeps its result and does not run again', async () => {
+  const { queen, clock } = await start({ env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: 8 } });
+  let count = 0;
+  const flow = task('flow', {
+    ...schema((value) => ({ value })),
+    run: (_, { step }) => step.run('charge', () => (count += 1)),
+  });
+  void queen.work(flow);
+  await queen.submit(flow, 1);
+  await clock.advance(200_000);
+  expect(count).toBe(1);
+});
+
 const schema = (validate) => ({ input: { '~standard': { version: 1, vendor: 'test', validate } } });
 const STRICT = schema(() => ({ issues: [{ message: 'required' }] }));
 

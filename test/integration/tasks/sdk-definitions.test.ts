@@ -465,6 +465,10 @@ test('a worker with a key stores the first definition, and does not start with a
   await clock.advance(60_000);
   expect(await job.status()).toMatchObject({ state: 'failed', attempts: 1 });
   await first.close();
+  const checking = queen.work(task('t', { retries: 0, output: NUMBER, run: () => 1 }));
+  await clock.advance(10);
+  await checking.close();
+  await checking;
   await expect(queen.work(payout(1))).rejects.toMatchObject({ code: 'task_conflict' });
   const producer = await keyOf('producer', ['produce']);
   const call = { params: { queue: 't' }, body: { ordered: true } };

@@ -26,6 +26,9 @@ const LATE_TIMER_MS = 100;
 /** How long a renewal after the end of its lease may take before the claims count as lost. */
 const LATE_RENEWAL_MS = 2000;
 
+/** A worker may reach only a minority, while the others give its messages away. So it goes on at most this long. */
+const LEADERLESS_MS_MAX = 30_000;
+
 /** What a blocked worker asks for while it does not know the length of its lease. An extension never shortens one. */
 const BLIND_LEASE_MS = 5000;
 
@@ -190,7 +193,9 @@ export class Watch {
   #loseEnded(nowMs: number): void {
     const error = leaseLost('the lease expired before it could be renewed');
     // The next leader extends the lease, and then a renewal decides.
-    const mayGoOn = this.#settings.isEnabled && this.#connection.http.leader.isLeaderless;
+    const isRecent = this.#now() - this.#renewedAtMs < this.#leaseMs + LEADERLESS_MS_MAX;
+    const mayGoOn =
+      this.#settings.isEnabled && isRecent && this.#connection.http.leader.isLeaderless;
     for (const claim of this.#claims) {
       if (!claim.isHeld || !(claim.endsAtMs <= nowMs)) continue;
       if (mayGoOn && !this.#capped.has(claim)) claim.endsAtMs = this.#now() + RETRY_MS;

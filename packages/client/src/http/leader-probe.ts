@@ -1,4 +1,4 @@
-// Finds out whether the cluster has no leader. Nobody can then be given the messages of a lease that runs out.
+// Finds out whether the cluster seems to have no leader. A node that is cut off says so too, so any healthy one overrules it.
 
 import type { Settings } from '../core/options.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
@@ -21,15 +21,20 @@ export class LeaderProbe {
   /** By URL, in real time. Infinity while it is being asked. */
   readonly #nextMs = new Map<string, number>();
   #leaderlessAtMs = -Infinity;
+  /** Since when the healthy nodes have been so, by URL. */
+  readonly #healthyAtMs = new Map<string, number>();
 
   constructor(settings: Settings, probes: Probes) {
     this.#settings = settings;
     this.#probes = probes;
   }
 
-  /** Whether a node has lately said that there is no leader. */
+  /** Whether a node has lately said that there is no leader, and none has been healthy for long. */
   get isLeaderless(): boolean {
-    return this.#settings.timers.now() - this.#leaderlessAtMs < TRUST_MS;
+    const nowMs = this.#settings.timers.now();
+    // A new leader gets the time for a renewal.
+    const hasLeader = [...this.#healthyAtMs.values()].some((ms) => nowMs - ms >= TRUST_MS);
+    return !hasLeader && nowMs - this.#leaderlessAtMs < TRUST_MS;
   }
 
   /** Asks the nodes that are due. */
@@ -43,6 +48,8 @@ export class LeaderProbe {
     const response = await this.#probes.request(url);
     this.#nextMs.set(url, SYSTEM_TIMERS.now() + LEADER_PROBE_MS / 2);
     const { reason } = Object(response && parseOrText(response.text)) as { reason?: unknown };
+    if (response?.status !== 200) this.#healthyAtMs.delete(url);
+    else if (!this.#healthyAtMs.has(url)) this.#healthyAtMs.set(url, this.#settings.timers.now());
     if (LEADERLESS.has(reason)) this.#leaderlessAtMs = this.#settings.timers.now();
   }
 }

@@ -43,6 +43,7 @@ const NO_ROOM = new Set([
   'feature_gated',
   'storage_full',
   'maintenance',
+  'cluster_version',
 ]);
 const NO_ROOM_RETRY_MS = 10_000;
 

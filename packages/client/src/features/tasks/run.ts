@@ -306,6 +306,7 @@ export class Run implements StepHost, AttemptListener {
     }
     if (this.#isSettling && !isEnding) return;
     const action = nextAction(replay, this.#outcome, port.job);
+    if (action?.kind === 'block' && !isEnding && this.#isLingering) return;
     if (action !== undefined) void this.#act(action);
     else if (replay.history.abort !== undefined) return;
     else if (replay.due.size > 0 || replay.undos.isDue) this.#detach().reject(GIVE_BACK);
@@ -360,21 +361,30 @@ export class Run implements StepHost, AttemptListener {
   async #block(block: Block): Promise<void> {
     const { replay } = this;
     const delayMs = Math.min(RECHECK_MS * 2 ** replay.history.blockedCount, BLOCKED_MS_MAX);
+    // Code that is still busy may yet reach the stored steps. If it goes on, it wakes its job.
+    const mayGoOn = (this.#outcome ?? this.#halt ?? replay.block) === undefined;
     replay.block = block;
+    this.#hasMoved = false;
     const response = await this.#write([{ kind: 'blocked', ...block, delayMs }], true);
     if (response?.status === 'suspended') {
       await this.port!.report(undefined, new StepError(block.error));
+      this.#mayWake = mayGoOn;
       this.#detach().resolve(SUSPENDED);
+      this.#wake();
     } else if (response?.status === 'refused')
       this.#detach().reject(new RetryLaterError(delayMs, block.error.message));
     else this.#detach().reject(response ? GIVE_BACK : taskFailure(this.#halt!.error));
   }
 
+  /** Whether an earlier delivery has shown that the code needs more time for something other than steps. */
+  get #isLingering(): boolean {
+    return this.#tickCount * TICK_MS < this.replay.history.lingerMs;
+  }
+
   /** Whether the code waits for nothing but the broker, as far as can be seen. */
   get #isIdle(): boolean {
     const { replay } = this;
-    const isLingering = this.#tickCount * TICK_MS < replay.history.lingerMs;
-    const isBusy = this.#running.size > 0 || this.#isSettling || isLingering;
+    const isBusy = this.#running.size > 0 || this.#isSettling || this.#isLingering;
     return replay.isIdle && !isBusy && (this.#outcome ?? this.#halt) === undefined;
   }
 

@@ -64,7 +64,12 @@ function refuseCaller(
   const isStored = old?.isProvisional === false;
   if (isStored && by === 'runningWorker') return undefined;
   const found = isStored ? old : queue && definitionInOptions(queue, definition);
-  if (found === undefined || definitionText(found) === definitionText(definition)) return undefined;
+  if (found === undefined) return undefined;
+  // Not every client says these.
+  const { checksResults } = found;
+  const debounce = found.debounce && (definition.debounce ?? found.debounce);
+  if (definitionText(found) === definitionText({ ...definition, checksResults, debounce }))
+    return undefined;
   const message = `the task ${quoted(name)} is defined as ${definitionText(found)}, and a key or client token cannot change that to ${definitionText(definition)}: start this worker once with the role read-write`;
   return { kind: 'refused', code: 'task_conflict', message };
 }
