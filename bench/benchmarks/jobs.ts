@@ -95,7 +95,7 @@ export const benchmark = defineBenchmark({
           : undefined,
     };
     await run.fresh(Object.fromEntries(only.map((key) => [key, parts[key]])));
-    run.ratio(RATE, ['queen', 'bullmq'], atLeast(3));
+    run.ratio(RATE, ['queen', 'bullmq'], atLeast(3.5));
     run.ratio(RATE, ['entities', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['pool', 'bullmq'], atLeast(2.5));
     run.ratio(RATE, ['limits', 'bullmq'], atLeast(2.5));

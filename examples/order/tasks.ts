@@ -16,7 +16,7 @@ export interface Shop {
   charge(order: Order, step: StepContext): Promise<unknown>;
   /** Gives a tracking code. */
   ship(order: Order, step: StepContext): Promise<string>;
-  /** Pays back whatever was charged with the key `stepKey`. A charge that was cut off may not have gone through. */
+  /** Pays back whatever was charged with the key `stepKey`, if anything, and stops the order's shipment. */
   refund(order: Order, undo: UndoContext<unknown>): Promise<unknown>;
 }
 

@@ -173,7 +173,8 @@ def test_a_queue_that_is_deleted_gets_its_options_again(queen, broker, name, mon
     def is_adopted():
         options = broker.http.get(f"/api/v1/resources/queues/{name}").json().get("options", {})
         group = broker.http.get(f"/api/v1/consumer-groups/tasks/queues/{name}/mode").json()
-        return (group.get("options", {}).get("retryLimit"), options.get("preset"), group.get("mode")) == (0, "jobs", "pop")
+        retries = group.get("options", {}).get("retryLimit")
+        return (retries, options.get("preset"), group.get("mode")) == (0, "jobs", "pop")
 
     monkeypatch.setattr("queen_ts._queues._CHECK_SECONDS", 0.05)
     queen.task(name, retries=0)(lambda n: n)

@@ -255,7 +255,7 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
   const repeats = { afterFailure: 0, afterKill: 0, afterLostLease: 0 };
   for (const [key, own] of byKey) {
     if (own.length === 1) continue;
-    const [jobKey = '', name = ''] = key.split(':').map(decodeURIComponent);
+    const [jobKey = '', name = '', undo] = key.split(':').map(decodeURIComponent);
     const { service, subject } = own[0]!;
     // The key of a child is not its id.
     const parent = service === 'ship' ? await queen.job(subject).history() : [];
@@ -266,7 +266,8 @@ test('every job ends rightly, and only a running step repeats', { timeout: 400_0
     const about = JSON.stringify({ own, killedAtMs: [...killedAtMs], lostLeases });
     const hasLostLease = ({ pid, atMs }: Call) =>
       lostLeases.some((it) => it.pid === pid && it.jobId === jobId && it.atMs >= atMs);
-    if (stored.state === 'completed') {
+    // An undo stores no result.
+    if (stored.state === 'completed' && undo === undefined) {
       // A job's result may still be accepted after its lease, while the repeat is running.
       const kept = own.find(({ mark }) => JSON.stringify(stored.result).includes(mark))!;
       expect(kept === own.at(-1) || (name === '' && hasLostLease(kept)), about).toBe(true);

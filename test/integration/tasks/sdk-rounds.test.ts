@@ -38,7 +38,8 @@ test('a wait beside a branch of several steps can be repeated', async () => {
   const flow = task('flow', {
     retries: 0,
     async run(got: number[], { step, id }) {
-      const send = () => step.run(`send ${got.length}`, () => queen.job(id).sendEvent(go, got.length + 1));
+      const send = () =>
+        step.run(`send ${got.length}`, () => queen.job(id).sendEvent(go, got.length + 1));
       const twoSteps = () => send().then(() => step.run(`other ${got.length}`, () => 0));
       const late = () => twoSteps().then(() => step.run(`last ${got.length}`, () => 0));
       while (got.length < 2)

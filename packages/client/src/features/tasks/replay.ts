@@ -284,7 +284,12 @@ export class Replay implements HistoryListener {
     insertSorted(this.ended, step, orderOf);
   }
 
-  #replace(step: Step, error: StepFailure, cancellation: Cancellation | undefined, order: number): void {
+  #replace(
+    step: Step,
+    error: StepFailure,
+    cancellation: Cancellation | undefined,
+    order: number,
+  ): void {
     const end = { kind: step.kind, name: step.name, clockMs: 0 };
     const failed = { state: 'failed', error, cancellation, order, end };
     step.record = Object.assign(new StepRecord(end, this.history.length), failed);

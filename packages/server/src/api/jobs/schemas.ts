@@ -320,7 +320,10 @@ export const JobWritesBody = z.object({
           .nullish(),
         dueMs: Count.nullish().describe('The earliest `dueMs` of its pending waits.'),
         suspend: z.boolean().nullish().describe('Gives the job back until its history grows.'),
-        undos: z.boolean().nullish().describe('The worker runs undos. Otherwise it cannot read a job that has an `abort`.'),
+        undos: z
+          .boolean()
+          .nullish()
+          .describe('The worker runs undos. Otherwise it cannot read a job that has an `abort`.'),
       }),
     )
     .max(JOB_LIMITS.perRequest),

@@ -32,7 +32,8 @@ interface Wanted {
 const MUST_UNDO: Refused = {
   kind: 'refused',
   code: 'not_supported',
-  message: 'the job is undoing its steps, which this worker cannot do: upgrade its SDK, or send "undos": true',
+  message:
+    'the job is undoing its steps, which this worker cannot do: upgrade its SDK, or send "undos": true',
 };
 
 const DENIED: Refused = {
