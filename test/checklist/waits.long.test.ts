@@ -43,6 +43,7 @@ const CHANGES = 'ends as the addition of a learner does, which has a test below'
 
 const EXEMPT: Readonly<Record<string, string>> = {
   ackLeases: 'shares the parameters of a pop, and never waits',
+  declareTask: 'only stores the wait of a debounce',
   addLearner: CHANGES,
   promote: CHANGES,
   setVoters: CHANGES,
