@@ -209,6 +209,6 @@ def test_tokens_and_tls(tmp_path, name):
             with Queen(broker.url, tls=tls, token=given) as queen:
                 queen.task(name, ordered=mode == "ordered")(lambda n: n + 1)
                 with working(queen):
-                    assert queen.submit(name, 1).result(60) == 2
+                    assert queen.submit(name, 1, partition="p").result(60) == 2
             headers = {"Authorization": f"Bearer {token('admin')}"}
             assert broker.api("GET", f"/consumer-groups/tasks/queues/{name}/mode", headers=headers)["mode"] == mode

@@ -59,7 +59,9 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   if (claiming.noGroup !== undefined && claiming.claims.length === 0) return claiming.noGroup;
   let outcome = withFilter(claiming.route, withAttempts(context.state, outcomeOf(claiming)));
   if (claiming.holdsSlots) outcome = { ...outcome, holdsSlots: true };
-  if (claiming.sharesSlots) outcome = { ...outcome, sharesSlots: true };
+  // It would tell a narrowed caller that other keys are active.
+  if (claiming.sharesSlots && context.scope.narrowing === undefined)
+    outcome = { ...outcome, sharesSlots: true };
   const { pause } = claiming;
   if (pause !== undefined && outcome.emptyReason === 'paused') return { ...outcome, pause };
   const receipts = receiptsOf(context.state, claiming.claims);

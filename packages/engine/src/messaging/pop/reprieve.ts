@@ -10,7 +10,7 @@ import { readHandout } from '../pop-mode/handout-row.ts';
 
 const SECOND_US = 1_000_000;
 
-/** The most that a holder gets. The messages of a dead one wait as long. */
+/** The most that a holder gets, and how long the SDK goes on without a leader. The messages of a dead one wait as long. */
 const REPRIEVE_US_MAX = 30 * SECOND_US;
 
 /** A lease with this much time left needs no more. */
@@ -65,7 +65,8 @@ export class Reprieve {
     const { fromUs, toUs } = this.#vacancy;
     // An end that is whole seconds after the vacancy is one of ours.
     const isExtended = endUs > toUs && (endUs - toUs) % SECOND_US === 0;
-    if (endUs <= fromUs || endUs >= toUs + ENOUGH_US || isExtended) return 0;
+    const isGivenUp = endUs < toUs - REPRIEVE_US_MAX;
+    if (endUs <= fromUs || isGivenUp || endUs >= toUs + ENOUGH_US || isExtended) return 0;
     const lengthUs = Math.ceil((endUs - startUs) / SECOND_US) * SECOND_US;
     const laterUs = toUs + Math.min(lengthUs, REPRIEVE_US_MAX);
     return laterUs > Math.max(endUs, nowUs) ? laterUs : 0;

@@ -134,9 +134,15 @@ describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
   const storedRows = async () =>
     (await node.rows()).filter((row) => !/^(next|requests) /.test(row));
 
-  test.each(CHOSEN_REQUESTS)('$name', async ({ callOf }) => {
+  test.each(CHOSEN_REQUESTS)('$name', async ({ name, callOf }) => {
     await deleteEverything();
-    const call = callOf(await createOwnedData(ask));
+    const ids = await createOwnedData(ask);
+    const call = callOf(ids);
+    if (name === 'unblockJobs') {
+      const entries = [{ kind: 'blocked', error: { name: 'Error', message: 'no' }, delayMs: 1e9 }];
+      const item = { id: 'running', leaseId: ids.running.leaseId, entries, suspend: true };
+      await ask('POST', '/jobs/steps', { jobs: [item] });
+    }
     const rows = await storedRows();
     const view = await ownerView();
 
