@@ -22,8 +22,6 @@ export interface BrokerLimits {
   readonly entriesInFlightMax: number;
   /** Entries planned and not yet on this node's disk. During a write, only full entries are planned. */
   readonly entriesUnwrittenMax?: number;
-  /** A tick that is this late shows that the process was frozen. */
-  readonly freezeUsMin: number;
   /**
    * While an entry waits for its commit, the next is planned only once this many bytes are queued.
    * A few large entries cost less than many small ones, but bulk data is best sent while the disks
@@ -81,7 +79,6 @@ export const BROKER_LIMITS_DEFAULT: BrokerLimits = {
   cycleCostBytesMax: 16 * 1024 * 1024,
   entriesInFlightMax: 8,
   entriesUnwrittenMax: 4,
-  freezeUsMin: 2_000_000,
   pipelinedBytesMin: 256 * 1024,
   appendBytesMax: 1024 * 1024,
   appendInFlightBytesMax: 8 * 1024 * 1024,

@@ -229,5 +229,3 @@ export type { DistributionView } from './tables/distribution.ts';
 export { RecentRequests } from './tables/recent-requests.ts';
 export { writeRowBatch } from './tables/row-batch.ts';
 export type { RowBatch } from './tables/row-batch.ts';
-export { Reprieve } from './messaging/pop/reprieve.ts';
-export type { Vacancy } from './messaging/pop/reprieve.ts';

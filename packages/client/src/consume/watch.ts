@@ -3,9 +3,8 @@
 
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
-import { LEADER_PROBE_MS } from '../http/leader-probe.ts';
 import { api } from '../http/paths.ts';
-import { inMicrotask, SYSTEM_TIMERS } from '../platform/time.ts';
+import { inMicrotask } from '../platform/time.ts';
 import type { Claim } from './claims.ts';
 
 /** The shortest lease of an ordered group. */
@@ -25,9 +24,6 @@ const LATE_TIMER_MS = 100;
 
 /** How long a renewal after the end of its lease may take before the claims count as lost. */
 const LATE_RENEWAL_MS = 2000;
-
-/** A worker may reach only a minority, while the others give its messages away. So it goes on at most this long. */
-const LEADERLESS_MS_MAX = 30_000;
 
 /** What a blocked worker asks for while it does not know the length of its lease. An extension never shortens one. */
 const BLIND_LEASE_MS = 5000;
@@ -72,7 +68,6 @@ export class Watch {
   #lateRenewal: Promise<void> | undefined;
   #cancelRenewal: (() => void) | undefined;
   #cancelExpiry: (() => void) | undefined;
-  #cancelProbe: (() => void) | undefined;
 
   constructor(
     connection: Connection,
@@ -94,7 +89,6 @@ export class Watch {
       if (this.#openCount > 0) return;
       this.#cancelRenewal?.();
       this.#cancelExpiry?.();
-      this.#cancelProbe?.();
     };
     // No timer has run if the last handler blocked the event loop, so this looks at the clock.
     const confirm = (): Promise<void> | undefined =>
@@ -192,25 +186,9 @@ export class Watch {
 
   #loseEnded(nowMs: number): void {
     const error = leaseLost('the lease expired before it could be renewed');
-    // The next leader extends the lease, and then a renewal decides.
-    const isRecent = this.#now() - this.#renewedAtMs < this.#leaseMs + LEADERLESS_MS_MAX;
-    const mayGoOn =
-      this.#settings.isEnabled && isRecent && this.#connection.http.leader.isLeaderless;
-    for (const claim of this.#claims) {
-      if (!claim.isHeld || !(claim.endsAtMs <= nowMs)) continue;
-      if (mayGoOn && !this.#capped.has(claim)) claim.endsAtMs = this.#now() + RETRY_MS;
-      else claim.lose(error);
-    }
+    for (const claim of this.#claims)
+      if (claim.isHeld && claim.endsAtMs <= nowMs) claim.lose(error);
     this.#armExpiry();
-  }
-
-  /** Asks whether there is a leader, for as long as no renewal succeeds. */
-  #probeLater(): void {
-    this.#cancelProbe = SYSTEM_TIMERS.schedule(LEADER_PROBE_MS, () => {
-      if (!this.#claims.some((claim) => claim.isHeld)) return;
-      this.#connection.http.leader.look();
-      this.#probeLater();
-    });
   }
 
   /**
@@ -261,12 +239,9 @@ export class Watch {
     const held = this.#claims.filter((claim) => claim.isHeld && !this.#capped.has(claim));
     if (held.length === 0) return undefined;
     const sentAtMs = this.#now();
-    if (this.#cancelProbe === undefined) this.#probeLater();
     try {
       const timeoutMs = Math.max(RETRY_MS, this.#intervalMs);
       const remainingMs = await this.#renew(held, this.#leaseMs, timeoutMs);
-      this.#cancelProbe?.();
-      this.#cancelProbe = undefined;
       for (const [i, claim] of held.entries()) {
         if (remainingMs[i] === 0) this.#capped.add(claim);
         else claim.endsAtMs = sentAtMs + remainingMs[i]!;

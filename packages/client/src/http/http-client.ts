@@ -18,7 +18,6 @@ import {
   unexpectedResponse,
 } from './failures.ts';
 import { KeptToken } from './kept-token.ts';
-import { LeaderProbe } from './leader-probe.ts';
 import { LongPolls } from './long-polls.ts';
 import { Nodes } from './nodes.ts';
 import { isRefusalOfForm, mayBeCausedByForm } from './optional-form.ts';
@@ -97,7 +96,6 @@ type Download = Pick<Request, 'path' | 'waitMs' | 'signal' | 'hold' | 'lastEvent
 /** The HTTP side of one client. */
 export class HttpClient {
   readonly longPolls = new LongPolls();
-  readonly leader: LeaderProbe;
   readonly #settings: Settings;
   readonly #transport: Transport;
   readonly #log: Log;
@@ -127,7 +125,6 @@ export class HttpClient {
     this.#keptToken = new KeptToken(settings.timers);
     this.#limit = ConnectionLimit.of(settings);
     this.#probes = new Probes(settings, transport);
-    this.leader = new LeaderProbe(settings, this.#probes);
     const { standbyUrls, enableFailover, connectTimeoutMillis } = settings;
     const onMove = (nodes: Nodes, urls: readonly string[]): void => {
       this.#nodes = nodes;

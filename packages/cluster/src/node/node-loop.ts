@@ -253,7 +253,6 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     const nowUs = clock.monotonicUs();
     this.#cancelTick = scheduler.after(tickUs, () => this.#tick(nowUs + tickUs));
     if (lifecycle.failure !== undefined) return;
-    this.plans.noteTick(nowUs + tickUs);
     if (nowUs - dueUs >= STALL_US_MIN) this.stalled('core', nowUs - dueUs);
     this.#tickCount = (this.#tickCount + 1) % LONG_STEP.TICKS;
     if (nowUs >= this.#slowUntilUs || leadership.leaderId === 0 || this.#tickCount === 0)

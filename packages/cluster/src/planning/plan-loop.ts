@@ -72,8 +72,6 @@ export class PlanLoop {
   readonly #deadlines: Deadlines;
   readonly #popTimes = new PopTimes();
   #entriesTotal = 0;
-  /** When the node's next tick is due, in monotonic time. */
-  #tickDueUs = Infinity;
   #entryBytesTotal = 0;
 
   constructor(parts: PlanLoopParts) {
@@ -285,24 +283,6 @@ export class PlanLoop {
     this.#planner.expire(this.#parts.clock.monotonicUs());
   }
 
-  /** Call it at each tick, with the time of the next one. */
-  noteTick(nextUs: number): void {
-    this.#noteFreeze(this.#parts.clock.monotonicUs());
-    this.#tickDueUs = nextUs;
-  }
-
-  /** A leader that was frozen with its majority leads on without an election. A cycle may run before the late tick. */
-  #noteFreeze(monotonicUs: number): void {
-    const lateUs = monotonicUs - this.#tickDueUs;
-    if (lateUs < this.#parts.limits.freezeUsMin) return;
-    this.#tickDueUs = Infinity;
-    const { leadership, replica } = this.#parts;
-    const { clock } = leadership;
-    if (clock === undefined) return;
-    const toUs = Math.floor(clock.nowUs());
-    clock.vacancy = { fromUs: Math.max(toUs - lateUs, replica.engine.nowUs), toUs };
-  }
-
   /** Cancels the timer. */
   cancelTimer(): void {
     this.#deadlines.cancel();
@@ -366,13 +346,11 @@ export class PlanLoop {
     const { raft, replica, inFlight, genesis } = this.#parts;
     const { engine } = replica;
     const monotonicUs = this.#parts.clock.monotonicUs();
-    this.#noteFreeze(monotonicUs);
     const index = raft.status.lastIndex + 1;
     const planned = this.#planner.cycle(engine, {
       index,
       stampUs: clock.stampUs(),
       monotonicUs,
-      vacancy: clock.vacancy,
       payloadBuffer,
       genesis: engine.identity === undefined ? genesis : undefined,
       promotion: this.#parts.mirror?.promotion(),

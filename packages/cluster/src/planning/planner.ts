@@ -10,9 +10,8 @@ import type {
   Engine,
   EntryParts,
   PromotionStart,
-  Vacancy,
 } from '@queen-ts/engine';
-import { Reprieve, startVersionsAtFounding } from '@queen-ts/engine';
+import { startVersionsAtFounding } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MIN, clusterVersionOf } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
 import { fenced, tooManyLongPolls, notPlanned } from '../broker/refusals.ts';
@@ -57,8 +56,6 @@ export interface CycleTime {
   readonly stampUs: number;
   /** Monotonic time now, for deadlines. */
   readonly monotonicUs: number;
-  /** The same object in all cycles until the next one. */
-  readonly vacancy?: Vacancy | undefined;
   /** Set while the cluster has no identity; the cycle then plans the genesis first. */
   readonly genesis: ClusterIdentity | undefined;
   /** Set while the state is that of a standby; the cycle then plans the promotion first. */
@@ -116,9 +113,6 @@ export class Planner {
   ];
   /** The phase at which to resume after a full cycle; 0 after a complete one. */
   #firstPhase = 0;
-  /** The latest vacancy, and its extensions until they are all planned. */
-  #vacancy: Vacancy | undefined;
-  #reprieve: Reprieve | undefined;
 
   constructor(parts: PlannerParts) {
     this.#parts = parts;
@@ -127,7 +121,7 @@ export class Planner {
 
   /** Whether a cycle at this monotonic time would have work even without a queued request. */
   hasWork(nowUs: number): boolean {
-    if (this.#firstPhase > 0 || this.#reprieve !== undefined) return true;
+    if (this.#firstPhase > 0) return true;
     return (
       this.#parts.parked.hasDueLists || this.#needsEmptyEntry(nowUs) || this.nextHoldEndUs <= nowUs
     );
@@ -239,10 +233,6 @@ export class Planner {
     }
     if (engine.site.fence !== undefined) return this.#runFencedCycle(engine);
     engine.planProtections();
-    if (!this.#planReprieve(engine, time)) {
-      this.#isCostly = true;
-      return { entry: engine.closeCycle(), settlements: [] };
-    }
     engine.advanceTo(time.stampUs);
     this.#runPhases();
     if (engine.isCycleStalled) this.pausedUntilUs = clock.monotonicUs() + STALL_PAUSE_US;
@@ -250,19 +240,6 @@ export class Planner {
     const isEntryWanted = this.#needsEmptyEntry(time.monotonicUs);
     if (isEntryWanted) this.#emptyEntryUs = time.monotonicUs + limits.fullDiskCheckpointUs;
     return { entry: engine.closeCycle(isEntryWanted), settlements: this.#settlements };
-  }
-
-  /** Returns whether commands may be planned. A promotion inherits no holders. */
-  #planReprieve(engine: Engine, { vacancy, promotion }: CycleTime): boolean {
-    const isNew = vacancy !== this.#vacancy;
-    const reprieve = isNew ? vacancy && new Reprieve(vacancy) : this.#reprieve;
-    this.#vacancy = vacancy;
-    // After an exception, the leases run out as they would have.
-    this.#reprieve = undefined;
-    if (reprieve === undefined || promotion !== undefined) return true;
-    if (engine.planStep((context) => reprieve.step(context))) return true;
-    this.#reprieve = reprieve;
-    return false;
   }
 
   /**

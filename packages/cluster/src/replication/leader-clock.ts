@@ -5,7 +5,6 @@
 
 import { assert } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
-import type { Vacancy } from '@queen-ts/engine';
 import { EntryHeadReader } from '@queen-ts/protocol';
 import type { Entry, Message } from '@queen-ts/raft';
 
@@ -128,8 +127,6 @@ export interface LeaderClockStart {
 
 /** The source of log time during one leadership. */
 export class LeaderClock {
-  /** The latest time in which no lease could be renewed: before this leadership, or while this process stood still. */
-  vacancy: Vacancy;
   readonly #clock: Clock;
   /** Log time minus monotonic time. */
   #offsetUs: number;
@@ -156,9 +153,7 @@ export class LeaderClock {
     this.#lastUs = floorUs;
     const monotonicUs = clock.monotonicUs();
     this.#slewedToUs = monotonicUs;
-    const startUs = LeaderClock.startUs(clock.wallUs(), { floorUs, logUs });
-    this.#offsetUs = startUs - monotonicUs;
-    this.vacancy = { fromUs: floorUs, toUs: Math.floor(startUs) };
+    this.#offsetUs = LeaderClock.startUs(clock.wallUs(), { floorUs, logUs }) - monotonicUs;
   }
 
   /** The current log time, in microseconds since the epoch. Use {@link stampUs} for an entry. */

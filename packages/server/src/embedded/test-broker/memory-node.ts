@@ -25,8 +25,6 @@ export const RARELY_MS = 86_400_000;
 
 /** A real node batches wake-ups and passes to save work. Here everything happens when it is due. */
 const EXACT_LIMITS: Partial<BrokerLimits> = {
-  // A jump of the clock is no freeze.
-  freezeUsMin: Infinity,
   watchUs: 0,
   deadlineResolutionUs: 0,
   popReplyMarginUs: 0,
