@@ -8,7 +8,7 @@ import type { Plugin } from 'vite';
 const BROKER_URL = process.env['QUEEN_URL'] ?? 'http://127.0.0.1:6632';
 
 export default defineConfig({
-  plugins: [singleFile()],
+  plugins: [withoutWorkers(), singleFile()],
   build: {
     license: { fileName: 'licenses.md' },
     modulePreload: false,
@@ -20,6 +20,17 @@ export default defineConfig({
   },
   server: { proxy: { '^/(api|auth|health|docs)': BROKER_URL } },
 });
+
+/** The SDK's client refers to the runtime of tasks, which the console never starts. */
+function withoutWorkers(): Plugin {
+  return {
+    name: 'without-workers',
+    load: (id) =>
+      /\/features\/tasks\/work\.[jt]s$/.test(id)
+        ? "export function work() { throw new Error('the console runs no tasks'); }"
+        : undefined,
+  };
+}
 
 function singleFile(): Plugin {
   return {
