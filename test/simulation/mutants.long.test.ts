@@ -63,7 +63,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'mirror-overstates-copy': [37, 'loses only what it reports'],
   'mirror-resets-readers': [30, 'is sent back without a reason'],
   'promotion-hides-cut': [37, 'has read what no site holds'],
-  'no-handover-grace': [263, 'I4 leases last'],
+  'no-handover-grace': [67, 'I4 leases last'],
   'no-reserve': [37, 'a quiet user is not refused'],
   'overlapping-changes': [20282, 'members change one at a time'],
   'overtaken-forgotten': [942, 'has no dead letter'],
