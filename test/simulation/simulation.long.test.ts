@@ -50,7 +50,7 @@ it.each([12, 110, 221, 222])('seed %i violates nothing with awkward names', asyn
 it('finishes the mixed workload when routes leave a backlog and a pop brings one message', async () => {
   // Which length of the run leaves a large history changes with the engine.
   let copied = 0;
-  for (let safetyUs = 11e6; safetyUs <= 16e6 && copied <= 200; safetyUs += 5e5) {
+  for (let safetyUs = 10e6; safetyUs <= 16e6 && copied <= 200; safetyUs += 5e5) {
     const profile = { ...PROFILES.current(212), safetyUs };
     const { violation, faults } = await runSeed({ seed: 212, profile });
     expect(violation).toBeUndefined();
