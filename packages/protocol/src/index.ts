@@ -153,14 +153,8 @@ export { parsePartitionId, partitionColumn, partitionIdText } from './commands/p
 export { clientRequestId } from './commands/request-id.ts';
 export type { SentMessage } from './commands/sent-message.ts';
 export { isUuidText, parseTenant, TENANT_BYTES_MAX } from './commands/tenant.ts';
-export type {
-  Command,
-  CommandOf,
-  Effect,
-  EffectOf,
-  Outcome,
-  OutcomeOf,
-} from './commands/unions.ts';
+export type { Command, CommandOf, Outcome, OutcomeOf } from './commands/unions.ts';
+export type { Effect, EffectOf } from './commands/unions.ts';
 export { appendBlocksOf } from './entry/append-blocks.ts';
 export { asAppends } from './entry/appends.ts';
 export { readEffect, writeEffect } from './entry/codec.ts';
